@@ -58,8 +58,8 @@ def configure(directory: Path, environ: Mapping[str, str]) -> None:
     }
     # LocalCluster sets this variable for its daemons, but the jobs of a deployed worker do not inherit it.
     lines = ["unset PYTHONUNBUFFERED"]
-    for section in spark_config.environment_sections(variables).values():
-        lines += [spark_config.default_assignment(name, value) for name, value in section.items()]
+    for section in spark_config.spark_env_sections(variables).values():
+        lines += [spark_config.format_shell_default(name, value) for name, value in section.items()]
     (conf_dir / "spark-env.sh").write_text("\n".join(lines) + "\n")
     (conf_dir / spark_config.JAVA_OPTS_FILE).write_text(spark_config.JAVA_OPTS)
 

@@ -34,12 +34,12 @@ class Config:
     stop_timeout_s: float = 10.0
 
     @property
-    def elects(self) -> bool:
+    def uses_leader_election(self) -> bool:
         """Whether the masters elect a leader through ZooKeeper. In other modes, each master elects itself (MonarchyLeaderAgent)."""
         return self.recovery_mode == "ZOOKEEPER"
 
     @property
-    def others(self) -> tuple[str, ...]:
+    def other_master_endpoints(self) -> tuple[str, ...]:
         """The web UI addresses of the other masters."""
         return tuple(endpoint for endpoint in self.masters if endpoint != self.page)
 
@@ -74,10 +74,10 @@ def parse(raw: bytes) -> Config:
         config = Config(**checked)
     except TypeError as error:
         raise ConfigError(f"a key is missing: {error}") from None
-    if config.elects and not config.zookeeper:
+    if config.uses_leader_election and not config.zookeeper:
         raise ConfigError("recovery_mode=ZOOKEEPER requires a connect string in the key zookeeper")
     if config.zookeeper:
-        servers(config.zookeeper)
+        parse_connect_string(config.zookeeper)
     return config
 
 
@@ -92,7 +92,7 @@ def load(path: str = DEFAULT_PATH) -> Config:
         raise ConfigError(f"{path}: {error}") from None
 
 
-def servers(connect: str) -> tuple[tuple[str, int], ...]:
+def parse_connect_string(connect: str) -> tuple[tuple[str, int], ...]:
     """Return the (host, port) of each server in a connect string. The chroot is ignored, and the default port is 2181."""
     result = []
     for part in connect.partition("/")[0].split(","):

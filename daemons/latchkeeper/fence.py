@@ -7,22 +7,22 @@ import time
 from . import proc, record, rules, zk
 from .config import Config
 from .log import log_event
-from .process import start_now
+from .process import process_start_time
 
 #: Waiting and retrying stop this many seconds before `fence_timeout_s` expires, to leave time for deleting the election node.
 MARGIN_S = 0.2
 
 
-def fence(config: Config) -> str:
+def fence_dead_master(config: Config) -> str:
     """Delete the ZooKeeper election node (latch) of the master that has just died, and return the result.
 
     The node is deleted only if the master's process no longer exists. The exit reason that systemd reports ($SERVICE_RESULT) is ignored.
     Raises zk.Unavailable, OSError.
     """
     # Estimate when the master died. systemd starts this command as soon as the master exits, so use this command's own start time.
-    died = time.monotonic() - min(proc.own_age(), config.fence_delay_s)
+    died = time.monotonic() - min(proc.own_process_age_s(), config.fence_delay_s)
     held = record.load(config.record)
-    verdict = rules.verdict(held, proc.boot_id(), start_now(held.pid) if held else None)
+    verdict = rules.classify_recorded_process(held, proc.boot_id(), process_start_time(held.pid) if held else None)
     if held is None or verdict != "dead":
         log_event("fence", result=verdict, deleted=[])
         return verdict
@@ -31,16 +31,16 @@ def fence(config: Config) -> str:
     while time.monotonic() < end:
         try:
             with zk.Election(held.zookeeper, held.zookeeper_dir, timeout_s=min(3.0, max(0.1, end - time.monotonic()))) as line:
-                plan = rules.fence(line.latches(), held.session, config.fence_delay_s)
+                plan = rules.plan_fence(line.latches(), held.session, config.fence_delay_s)
                 if not plan.nodes:
                     log_event("fence", result="already gone", session=hex(held.session), deleted=[])
                     return "already gone"
                 time.sleep(max(0.0, min(died + plan.delay_s, end) - time.monotonic()))
                 # Check once more that the master process is dead, because deleting a live master's election node could create two leaders.
-                if start_now(held.pid) == held.start:
+                if process_start_time(held.pid) == held.start:
                     log_event("fence", result="process alive", deleted=[])
                     return "process alive"
-                deleted = [latch.name for latch in plan.nodes if line.delete(latch)]
+                deleted = [latch.name for latch in plan.nodes if line.delete_latch(latch)]
                 after = round(time.monotonic() - died, 3)
                 log_event("fence", result="fenced", led=plan.led, session=hex(held.session), deleted=deleted, after_s=after)
                 return "fenced"

@@ -24,45 +24,45 @@ class Process:
             self.handle = os.pidfd_open(pid)
         except ProcessLookupError:
             raise
-        except (AttributeError, OSError):  # Python, the kernel or seccomp provides no pidfd, so `send` uses the pid.
+        except (AttributeError, OSError):  # Python, the kernel or seccomp provides no pidfd, so `send_signal` uses the pid.
             self.handle = -1
 
-    def alive(self) -> bool:
+    def is_alive(self) -> bool:
         """Return whether the process is still running. A zombie does not count."""
         stat = proc.read_stat(self.pid)
-        return stat is not None and stat.start == self.start and not stat.dead
+        return stat is not None and stat.start == self.start and not stat.has_exited
 
-    def send(self, number: signal.Signals) -> None:
+    def send_signal(self, number: signal.Signals) -> None:
         """Send a signal. Do nothing if the process has already exited."""
         if self.handle >= 0:
             # Python may lack this function, or seccomp may deny it, even though pidfd_open succeeded.
             with contextlib.suppress(AttributeError, OSError):
                 signal.pidfd_send_signal(self.handle, number)
                 return
-        if self.alive():
+        if self.is_alive():
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self.pid, number)
 
-    def wait(self, timeout_s: float) -> bool:
+    def wait_for_exit(self, timeout_s: float) -> bool:
         """Wait for the process to exit. Return False on timeout."""
         end = time.monotonic() + timeout_s
-        while self.alive():
+        while self.is_alive():
             if time.monotonic() > end:
                 return False
             time.sleep(POLL_S)
         return True
 
 
-def start_now(pid: int) -> int | None:
+def process_start_time(pid: int) -> int | None:
     """Return the start time of the process with this PID, or None if it does not exist or is a zombie."""
     stat = proc.read_stat(pid)
-    return None if stat is None or stat.dead else stat.start
+    return None if stat is None or stat.has_exited else stat.start
 
 
-def statuses(endpoints: tuple[str, ...], timeout_s: float) -> dict[str, str]:
+def query_master_statuses(endpoints: tuple[str, ...], timeout_s: float) -> dict[str, str]:
     """Return each master's status by endpoint. For a failed request, the value is the error message, or rules.LATE after a timeout."""
 
-    def query(endpoint: str) -> str:
+    def query_master_status(endpoint: str) -> str:
         try:
             return pages.read_master(endpoint, timeout_s).status
         except pages.PageTimeoutError:
@@ -70,4 +70,4 @@ def statuses(endpoints: tuple[str, ...], timeout_s: float) -> dict[str, str]:
         except pages.PageError as error:
             return str(error)
 
-    return dict(zip(endpoints, zk.each(query, endpoints), strict=True))
+    return dict(zip(endpoints, zk.map_in_parallel(query_master_status, endpoints), strict=True))

@@ -33,7 +33,7 @@ class Record:
 
 
 def parse(raw: bytes) -> Record:
-    """Parse a record that `dump` wrote. Raises ValueError for any other input."""
+    """Parse a record that `serialize_record` wrote. Raises ValueError for any other input."""
     try:
         value = json.loads(raw)
     except RecursionError:
@@ -53,7 +53,7 @@ def parse(raw: bytes) -> Record:
     return record
 
 
-def dump(record: Record) -> bytes:
+def serialize_record(record: Record) -> bytes:
     """Serialize a record as JSON."""
     return json.dumps(asdict(record), indent=1).encode() + b"\n"
 
@@ -76,7 +76,7 @@ def save(path: str, record: Record) -> None:
     handle, name = tempfile.mkstemp(dir=target.parent, prefix=".master-")
     try:
         with os.fdopen(handle, "wb") as file:
-            file.write(dump(record))
+            file.write(serialize_record(record))
             file.flush()
             os.fsync(file.fileno())
         Path(name).chmod(0o644)  # The record has no secret, and status.yml reads it without root.

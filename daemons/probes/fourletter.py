@@ -155,7 +155,7 @@ def _connect_tls(host: str, port: int, deadline: float) -> socket.socket | None:
             return None
 
 
-def ask(
+def send_command(
     host: str,
     port: int,
     word: str,
@@ -204,24 +204,24 @@ def ask(
     return text
 
 
-def ruok(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> bool:
+def query_ruok(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> bool:
     """Return whether the server responds to ruok with imok. That does not imply a quorum. Raises FourLetterError."""
-    return ask(host, port, "ruok", timeout_s, 64) == "imok"
+    return send_command(host, port, "ruok", timeout_s, 64) == "imok"
 
 
-def srvr(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> Server:
+def query_srvr(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> Server:
     """Send srvr and return the parsed response. Raises FourLetterError."""
-    return parse_srvr(ask(host, port, "srvr", timeout_s))
+    return parse_srvr(send_command(host, port, "srvr", timeout_s))
 
 
-def mntr(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> Monitor:
+def query_mntr(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> Monitor:
     """Send mntr and return the parsed response. Raises FourLetterError."""
-    return parse_mntr(ask(host, port, "mntr", timeout_s))
+    return parse_mntr(send_command(host, port, "mntr", timeout_s))
 
 
 def cons(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> list[Connection]:
     """Send cons and return the clients of this server only. Raises FourLetterError."""
-    return parse_cons(ask(host, port, "cons", timeout_s))
+    return parse_cons(send_command(host, port, "cons", timeout_s))
 
 
 def parse_srvr(text: str) -> Server:
@@ -237,7 +237,7 @@ def parse_srvr(text: str) -> Server:
     low, avg, high = ([*values.get("Latency min/avg/max", "").split("/"), "", "", ""])[:3]
     try:
         return Server(
-            version=_version(version),
+            version=_extract_version_number(version),
             mode=mode,
             zxid=int(zxid, 16),
             node_count=int(values.get("Node count", "0")),
@@ -263,11 +263,11 @@ def parse_mntr(text: str) -> Monitor:
     if "zk_server_state" not in values:
         raise BadAnswer(f"invalid response to mntr: {text[:80]!r}")
 
-    def integer(key: str) -> int | None:
-        number = fraction(key)
+    def int_field(key: str) -> int | None:
+        number = float_field(key)
         return None if number is None else int(number)
 
-    def fraction(key: str) -> float | None:
+    def float_field(key: str) -> float | None:
         try:
             # 3.6 and later print some counters as floats ("2.0").
             return float(values[key])
@@ -276,18 +276,18 @@ def parse_mntr(text: str) -> Monitor:
 
     return Monitor(
         values=values,
-        version=_version(values.get("zk_version", "")),
+        version=_extract_version_number(values.get("zk_version", "")),
         server_state=values["zk_server_state"],
-        znode_count=integer("zk_znode_count"),
-        synced_followers=integer("zk_synced_followers"),
-        learners=integer("zk_learners"),
-        quorum_size=integer("zk_quorum_size"),
-        min_latency=fraction("zk_min_latency"),
-        avg_latency=fraction("zk_avg_latency"),
-        max_latency=fraction("zk_max_latency"),
-        num_alive_connections=integer("zk_num_alive_connections"),
-        outstanding_requests=integer("zk_outstanding_requests"),
-        ephemerals_count=integer("zk_ephemerals_count"),
+        znode_count=int_field("zk_znode_count"),
+        synced_followers=int_field("zk_synced_followers"),
+        learners=int_field("zk_learners"),
+        quorum_size=int_field("zk_quorum_size"),
+        min_latency=float_field("zk_min_latency"),
+        avg_latency=float_field("zk_avg_latency"),
+        max_latency=float_field("zk_max_latency"),
+        num_alive_connections=int_field("zk_num_alive_connections"),
+        outstanding_requests=int_field("zk_outstanding_requests"),
+        ephemerals_count=int_field("zk_ephemerals_count"),
     )
 
 
@@ -308,15 +308,15 @@ def parse_cons(text: str) -> list[Connection]:
         try:
             connections.append(
                 Connection(
-                    ip=plain_ip(match["ip"]),
+                    ip=normalize_ip(match["ip"]),
                     port=int(match["port"]),
-                    sid=signed64(int(fields["sid"], 16)) if "sid" in fields else None,
+                    sid=to_signed_int64(int(fields["sid"], 16)) if "sid" in fields else None,
                     queued=int(fields.get("queued", "0")),
                     received=int(fields.get("recved", "0")),
                     sent=int(fields.get("sent", "0")),
                     timeout_ms=int(fields["to"]) if "to" in fields else None,
                     established_ms=int(fields["est"]) if "est" in fields else None,
-                    last_zxid=signed64(int(fields["lzxid"], 16)) if "lzxid" in fields else None,
+                    last_zxid=to_signed_int64(int(fields["lzxid"], 16)) if "lzxid" in fields else None,
                     fields=fields,
                 )
             )
@@ -325,7 +325,7 @@ def parse_cons(text: str) -> list[Connection]:
     return connections
 
 
-def plain_ip(text: str) -> str:
+def normalize_ip(text: str) -> str:
     """Normalize an IP address: compress IPv6, and convert IPv4-mapped addresses to IPv4. Raises ValueError if it is invalid."""
     address = ipaddress.ip_address(text)
     if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped:
@@ -333,12 +333,12 @@ def plain_ip(text: str) -> str:
     return str(address)
 
 
-def signed64(number: int) -> int:
+def to_signed_int64(number: int) -> int:
     """Convert to a signed 64-bit integer. Java prints a hexadecimal long as unsigned, but ZooKeeper clients use the signed value."""
     number &= 0xFFFFFFFFFFFFFFFF
     return number - (1 << 64) if number >> 63 else number
 
 
-def _version(text: str) -> str:
+def _extract_version_number(text: str) -> str:
     """Extract the version number, for example '3.9.5' from '3.9.5-293c895..., built on ...'."""
     return re.split(r"[-,\s]", text.strip(), maxsplit=1)[0]

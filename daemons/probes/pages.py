@@ -177,7 +177,7 @@ class Response:
     encrypted: bool
 
 
-def _client_context() -> ssl.SSLContext | None:
+def _load_tls_context() -> ssl.SSLContext | None:
     """Return a context with this host's credentials, or None if the host has none or this user cannot read them. Raises PageError."""
     ca_file, key_file = ACCESS_DIR / "web-ca.pem", ACCESS_DIR / "web.pem"
     if not os.access(ca_file, os.R_OK):
@@ -192,7 +192,7 @@ def _client_context() -> ssl.SSLContext | None:
     return context
 
 
-def _token() -> str:
+def _read_token() -> str:
     """Return this host's token, or "" if it has none. Raises PageError."""
     path = ACCESS_DIR / "token"
     try:
@@ -225,7 +225,7 @@ def _connect(host: str, port: int, end: float, context: ssl.SSLContext | None) -
     return bounded
 
 
-def request(endpoint: str, path: str, timeout_s: float, limit: int, context: ssl.SSLContext | None, token: str = "") -> Response:
+def send_get_request(endpoint: str, path: str, timeout_s: float, limit: int, context: ssl.SSLContext | None, token: str = "") -> Response:
     """Send a GET request, and return the response within ``timeout_s`` seconds and ``limit`` bytes.
 
     The token is sent only over TLS. The body is read only if the status is 200. Proxies and redirects are not supported. Raises PageError.
@@ -258,15 +258,15 @@ def request(endpoint: str, path: str, timeout_s: float, limit: int, context: ssl
         connection.close()
 
 
-def get(endpoint: str, path: str, timeout_s: float, limit: int = PAGE_LIMIT, send_token: bool = True) -> Response:
+def get_with_host_credentials(endpoint: str, path: str, timeout_s: float, limit: int = PAGE_LIMIT, send_token: bool = True) -> Response:
     """Return the response for ``path`` at ``host:port``, using this host's credentials if it has any. Raises PageError."""
-    context = _client_context()
-    return request(endpoint, path, timeout_s, limit, context, _token() if context and send_token else "")
+    context = _load_tls_context()
+    return send_get_request(endpoint, path, timeout_s, limit, context, _read_token() if context and send_token else "")
 
 
-def fetch(endpoint: str, path: str = "/json/", timeout_s: float = 2.0, limit: int = PAGE_LIMIT, send_token: bool = True) -> bytes:
+def fetch_body(endpoint: str, path: str = "/json/", timeout_s: float = 2.0, limit: int = PAGE_LIMIT, send_token: bool = True) -> bytes:
     """Like `get`, but return the body, and raise PageError unless the status is 200."""
-    response = get(endpoint, path, timeout_s, limit, send_token)
+    response = get_with_host_credentials(endpoint, path, timeout_s, limit, send_token)
     if response.status != http.client.OK:
         rejected = response.encrypted and response.status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN)
         hint = f": the daemon does not accept the credentials in {ACCESS_DIR}; run site.yml to replace them" if rejected else ""
@@ -274,7 +274,7 @@ def fetch(endpoint: str, path: str = "/json/", timeout_s: float = 2.0, limit: in
     return response.body
 
 
-def _load(raw: bytes) -> Mapping[str, Any]:
+def _parse_json_object(raw: bytes) -> Mapping[str, Any]:
     try:
         value = json.loads(raw)
     except (ValueError, RecursionError) as error:
@@ -284,113 +284,113 @@ def _load(raw: bytes) -> Mapping[str, Any]:
     return value
 
 
-def _text(entry: Mapping[str, Any], key: str, default: str | None = None) -> str:
+def _string_field(entry: Mapping[str, Any], key: str, default: str | None = None) -> str:
     value = entry.get(key, default)
     if not isinstance(value, str):
         raise PageError(f"field {key!r} is {value!r}, not a string")
     return value
 
 
-def _number(entry: Mapping[str, Any], key: str) -> int:
+def _integer_field(entry: Mapping[str, Any], key: str) -> int:
     value = entry.get(key, 0)
     if isinstance(value, bool) or not isinstance(value, int):
         raise PageError(f"field {key!r} is {value!r}, not an integer")
     return value
 
 
-def _entries(page: Mapping[str, Any], key: str) -> list[Mapping[str, Any]]:
+def _object_list_field(page: Mapping[str, Any], key: str) -> list[Mapping[str, Any]]:
     value = page.get(key, [])
     if not isinstance(value, list) or not all(isinstance(entry, dict) for entry in value):
         raise PageError(f"field {key!r} is not a list of objects")
     return value
 
 
-def _worker(entry: Mapping[str, Any]) -> WorkerEntry:
+def _parse_worker_entry(entry: Mapping[str, Any]) -> WorkerEntry:
     return WorkerEntry(
-        id=_text(entry, "id"),
-        host=_text(entry, "host"),
-        port=_number(entry, "port"),
-        web_ui=_text(entry, "webuiaddress", ""),
-        state=_text(entry, "state"),
-        cores=_number(entry, "cores"),
-        cores_used=_number(entry, "coresused"),
-        memory_mb=_number(entry, "memory"),
-        memory_used_mb=_number(entry, "memoryused"),
-        set_aside=_text(entry, "setaside", ""),
+        id=_string_field(entry, "id"),
+        host=_string_field(entry, "host"),
+        port=_integer_field(entry, "port"),
+        web_ui=_string_field(entry, "webuiaddress", ""),
+        state=_string_field(entry, "state"),
+        cores=_integer_field(entry, "cores"),
+        cores_used=_integer_field(entry, "coresused"),
+        memory_mb=_integer_field(entry, "memory"),
+        memory_used_mb=_integer_field(entry, "memoryused"),
+        set_aside=_string_field(entry, "setaside", ""),
         drained=entry.get("drained") is True,
     )
 
 
-def _app(entry: Mapping[str, Any]) -> AppEntry:
+def _parse_application_entry(entry: Mapping[str, Any]) -> AppEntry:
     return AppEntry(
-        id=_text(entry, "id"),
-        name=_text(entry, "name", ""),
-        state=_text(entry, "state"),
-        cores=_number(entry, "cores"),
-        user=_text(entry, "user", ""),
-        owner=_text(entry, "owner", ""),
-        started_ms=_number(entry, "starttime"),
+        id=_string_field(entry, "id"),
+        name=_string_field(entry, "name", ""),
+        state=_string_field(entry, "state"),
+        cores=_integer_field(entry, "cores"),
+        user=_string_field(entry, "user", ""),
+        owner=_string_field(entry, "owner", ""),
+        started_ms=_integer_field(entry, "starttime"),
     )
 
 
-def _driver(entry: Mapping[str, Any]) -> DriverEntry:
+def _parse_driver_entry(entry: Mapping[str, Any]) -> DriverEntry:
     return DriverEntry(
-        id=_text(entry, "id"),
-        state=_text(entry, "state"),
-        main_class=_text(entry, "mainclass", ""),
-        worker=_text(entry, "worker", ""),
-        owner=_text(entry, "owner", ""),
+        id=_string_field(entry, "id"),
+        state=_string_field(entry, "state"),
+        main_class=_string_field(entry, "mainclass", ""),
+        worker=_string_field(entry, "worker", ""),
+        owner=_string_field(entry, "owner", ""),
     )
 
 
-def parse_master(raw: bytes) -> MasterPage:
+def parse_master_status(raw: bytes) -> MasterPage:
     """Parse a master's status. Raises PageError if a field is missing or has the wrong type, or if the status value is unknown."""
-    page = _load(raw)
-    status = _text(page, "status")
+    page = _parse_json_object(raw)
+    status = _string_field(page, "status")
     if status not in STATUSES:
         raise PageError(f"status {status!r} is not one of {', '.join(STATUSES)}")
-    active = _entries(page, "activedrivers")
-    count = max(len(active), _number(page, "activedriverscount"))
+    active = _object_list_field(page, "activedrivers")
+    count = max(len(active), _integer_field(page, "activedriverscount"))
     if len(active) > LISTED_DRIVERS:
         active = sorted(active, key=lambda entry: entry.get("state") in QUEUED_STATES)[:LISTED_DRIVERS]
     return MasterPage(
-        url=_text(page, "url"),
+        url=_string_field(page, "url"),
         status=status,
-        workers=tuple(map(_worker, _entries(page, "workers"))),
-        cores=_number(page, "cores"),
-        cores_used=_number(page, "coresused"),
-        memory_mb=_number(page, "memory"),
-        memory_used_mb=_number(page, "memoryused"),
-        active_apps=tuple(map(_app, _entries(page, "activeapps"))),
-        completed_apps=tuple(map(_app, _entries(page, "completedapps"))),
-        active_drivers=tuple(map(_driver, active)),
-        completed_drivers=tuple(map(_driver, _entries(page, "completeddrivers")[-LISTED_DRIVERS:])),
+        workers=tuple(map(_parse_worker_entry, _object_list_field(page, "workers"))),
+        cores=_integer_field(page, "cores"),
+        cores_used=_integer_field(page, "coresused"),
+        memory_mb=_integer_field(page, "memory"),
+        memory_used_mb=_integer_field(page, "memoryused"),
+        active_apps=tuple(map(_parse_application_entry, _object_list_field(page, "activeapps"))),
+        completed_apps=tuple(map(_parse_application_entry, _object_list_field(page, "completedapps"))),
+        active_drivers=tuple(map(_parse_driver_entry, active)),
+        completed_drivers=tuple(map(_parse_driver_entry, _object_list_field(page, "completeddrivers")[-LISTED_DRIVERS:])),
         unlisted_drivers=count - len(active),
-        schedules={_text(entry, "name"): _text(entry, "owner", "") for entry in _entries(page, "schedules")},
+        schedules={_string_field(entry, "name"): _string_field(entry, "owner", "") for entry in _object_list_field(page, "schedules")},
     )
 
 
-def parse_worker(raw: bytes) -> WorkerPage:
+def parse_worker_status(raw: bytes) -> WorkerPage:
     """Parse a worker's status. Raises PageError if a field is missing or has the wrong type."""
-    page = _load(raw)
+    page = _parse_json_object(raw)
     return WorkerPage(
-        id=_text(page, "id"),
-        master_url=_text(page, "masterurl", ""),
-        cores=_number(page, "cores"),
-        cores_used=_number(page, "coresused"),
-        memory_mb=_number(page, "memory"),
-        memory_used_mb=_number(page, "memoryused"),
-        executors=len(_entries(page, "executors")),
-        finished_executors=len(_entries(page, "finishedexecutors")),
+        id=_string_field(page, "id"),
+        master_url=_string_field(page, "masterurl", ""),
+        cores=_integer_field(page, "cores"),
+        cores_used=_integer_field(page, "coresused"),
+        memory_mb=_integer_field(page, "memory"),
+        memory_used_mb=_integer_field(page, "memoryused"),
+        executors=len(_object_list_field(page, "executors")),
+        finished_executors=len(_object_list_field(page, "finishedexecutors")),
     )
 
 
 def read_master(endpoint: str, timeout_s: float = 2.0) -> MasterPage:
     """Fetch the status of the master whose web UI is at ``host:port``. Raises PageError."""
-    return parse_master(fetch(endpoint, SUMMARY_PATH, timeout_s=timeout_s, limit=MASTER_PAGE_LIMIT))
+    return parse_master_status(fetch_body(endpoint, SUMMARY_PATH, timeout_s=timeout_s, limit=MASTER_PAGE_LIMIT))
 
 
-def read_worker(endpoint: str, timeout_s: float = 2.0) -> WorkerPage:
+def fetch_worker_status(endpoint: str, timeout_s: float = 2.0) -> WorkerPage:
     """Fetch the status of the worker whose web UI is at ``host:port``. Raises PageError."""
     # A worker authenticates clients by their certificate, so it does not need the token.
-    return parse_worker(fetch(endpoint, timeout_s=timeout_s, send_token=False))
+    return parse_worker_status(fetch_body(endpoint, timeout_s=timeout_s, send_token=False))

@@ -29,7 +29,7 @@ class Stat:
     parent: int = field(default=0, compare=False)
 
     @property
-    def dead(self) -> bool:
+    def has_exited(self) -> bool:
         """Whether the process has exited. State Z with several threads means that only the main thread has exited."""
         return self.state in "ZX" and self.threads <= 1
 
@@ -46,12 +46,12 @@ class Socket:
     uid: int = field(default=0, compare=False)
 
     @property
-    def local(self) -> tuple[str, int]:
+    def local_endpoint(self) -> tuple[str, int]:
         """Address and port on this host."""
         return self.local_ip, self.local_port
 
     @property
-    def remote(self) -> tuple[str, int]:
+    def remote_endpoint(self) -> tuple[str, int]:
         """Address and port of the other end."""
         return self.remote_ip, self.remote_port
 
@@ -64,7 +64,7 @@ def parse_stat(text: str) -> Stat:
     return Stat(state=fields[0], threads=int(fields[17]), start=int(fields[19]), parent=int(fields[1]))
 
 
-def _address(text: str) -> str:
+def _decode_hex_address(text: str) -> str:
     """Decode an address of /proc/net/tcp: 32-bit words in the byte order of the machine."""
     raw = bytes.fromhex(text)
     if len(raw) not in (4, 16):
@@ -77,7 +77,7 @@ def _address(text: str) -> str:
     return str(address)
 
 
-def parse_tcp(text: str, state: int = _ESTABLISHED) -> list[Socket]:
+def parse_tcp_table(text: str, state: int = _ESTABLISHED) -> list[Socket]:
     """Parse /proc/net/tcp or tcp6 and return the sockets in `state` (include/net/tcp_states.h). Malformed lines are skipped."""
     sockets = []
     for line in text.splitlines()[1:]:
@@ -87,14 +87,21 @@ def parse_tcp(text: str, state: int = _ESTABLISHED) -> list[Socket]:
             if int(fields[3], 16) != state:
                 continue
             sockets.append(
-                Socket(_address(local_ip), int(local_port, 16), _address(remote_ip), int(remote_port, 16), int(fields[9]), int(fields[7]))
+                Socket(
+                    _decode_hex_address(local_ip),
+                    int(local_port, 16),
+                    _decode_hex_address(remote_ip),
+                    int(remote_port, 16),
+                    int(fields[9]),
+                    int(fields[7]),
+                )
             )
         except (ValueError, IndexError):
             continue
     return sockets
 
 
-def parse_inodes(links: Iterable[str]) -> set[int]:
+def parse_socket_inodes(links: Iterable[str]) -> set[int]:
     """Return the socket inode numbers from /proc/PID/fd link targets such as ``socket:[123]``."""
     return {int(match[1]) for link in links if (match := re.fullmatch(r"socket:\[(\d+)\]", link))}
 
@@ -107,7 +114,7 @@ def read_stat(pid: int, root: Path = PROC) -> Stat | None:
         return None
 
 
-def own_age() -> float:
+def own_process_age_s() -> float:
     """Return this process's age in seconds. It includes Python's startup time, which can be long on a busy machine."""
     stat = read_stat(os.getpid())
     if stat is None:
@@ -120,18 +127,18 @@ def boot_id(root: Path = PROC) -> str:
     return (root / "sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
 
 
-def sockets_of(pid: int, remote_ports: Iterable[int], root: Path = PROC) -> list[Socket]:
+def connections_to_ports(pid: int, remote_ports: Iterable[int], root: Path = PROC) -> list[Socket]:
     """Return a process's established connections to these ports. Raises OSError if it has exited or belongs to another user."""
     ports = frozenset(remote_ports)
-    return [socket for socket in _sockets(pid, _ESTABLISHED, root) if socket.remote_port in ports]
+    return [socket for socket in _process_sockets_in_state(pid, _ESTABLISHED, root) if socket.remote_port in ports]
 
 
-def listens_on(pid: int, root: Path = PROC) -> set[str]:
+def listening_addresses(pid: int, root: Path = PROC) -> set[str]:
     """Return the addresses that a process listens on, including 0.0.0.0 and ::. Raises OSError if /proc/PID/fd is unreadable."""
-    return {socket.local_ip for socket in _sockets(pid, LISTEN, root)}
+    return {socket.local_ip for socket in _process_sockets_in_state(pid, LISTEN, root)}
 
 
-def _links(folder: Path) -> list[str]:
+def _read_fd_links(folder: Path) -> list[str]:
     """Return the link targets in a /proc/PID/fd directory. Raises OSError."""
     links = []
     try:
@@ -153,19 +160,19 @@ def _links(folder: Path) -> list[str]:
     return links
 
 
-def _sockets(pid: int, state: int, root: Path) -> list[Socket]:
-    inodes = parse_inodes(_links(root / str(pid) / "fd"))
+def _process_sockets_in_state(pid: int, state: int, root: Path) -> list[Socket]:
+    inodes = parse_socket_inodes(_read_fd_links(root / str(pid) / "fd"))
     found = []
     for name in ("tcp", "tcp6"):
         try:
             text = (root / str(pid) / "net" / name).read_text(encoding="ascii")
         except FileNotFoundError:  # tcp6 does not exist if IPv6 is disabled.
             continue
-        found += [socket for socket in parse_tcp(text, state) if socket.inode in inodes]
+        found += [socket for socket in parse_tcp_table(text, state) if socket.inode in inodes]
     return found
 
 
-def all_stopped(pid: int, root: Path = PROC) -> bool:
+def are_all_threads_stopped(pid: int, root: Path = PROC) -> bool:
     """Return whether all threads of a process are stopped. SIGSTOP takes effect thread by thread."""
     try:
         tasks = list((root / str(pid) / "task").iterdir())

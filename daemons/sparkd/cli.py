@@ -15,12 +15,12 @@ from collections.abc import Sequence
 GROUPS: dict[str, dict[str, tuple[str, str, str]]] = {
     "jobs": {
         "submit": ("submit.command", "run", "submit a command, a jar or a Python program to the cluster"),
-        "list": ("manage", "listing", "list jobs, schedules, drivers, applications or workers"),
-        "status": ("manage", "status", "show the status of a driver"),
+        "list": ("manage", "run_list_command", "list jobs, schedules, drivers, applications or workers"),
+        "status": ("manage", "run_status_command", "show the status of a driver"),
         "logs": ("logs", "run", "print the output of a driver or an executor"),
-        "explain": ("manage", "explain", "explain the state of a driver, worker or application"),
+        "explain": ("manage", "run_explain_command", "explain the state of a driver, worker or application"),
         "fetch": ("fetch", "run", "copy a job's result files from its worker"),
-        "kill": ("manage", "kill", "kill drivers and applications"),
+        "kill": ("manage", "run_kill_command", "kill drivers and applications"),
         "schedule": ("schedule_management", "run", "show, pause, resume, delete, run or backfill a schedule"),
     },
     "cluster": {
@@ -37,9 +37,9 @@ GROUPS: dict[str, dict[str, tuple[str, str, str]]] = {
     "daemons": {
         "up": ("up", "run", "run a local test cluster in this terminal"),
         "demo": ("demo", "run", "demonstrate a failover on a local cluster"),
-        "master": ("daemons", "master", "run a master"),
-        "worker": ("daemons", "worker", "run a worker: sparkd worker spark://h1:7077,h2:7077"),
-        "fence": ("daemons", "fence", "remove a dead master's latch from ZooKeeper (run by the service manager)"),
+        "master": ("daemons", "run_master_command", "run a master"),
+        "worker": ("daemons", "run_worker_command", "run a worker: sparkd worker spark://h1:7077,h2:7077"),
+        "fence": ("daemons", "run_fence_command", "remove a dead master's latch from ZooKeeper (run by the service manager)"),
     },
     "backup and repair": {
         "records": ("records", "run", "back up or restore the state store"),
@@ -54,7 +54,7 @@ COMMANDS = {name: command for group in GROUPS.values() for name, command in grou
 HELP = ("-h", "--help", "help")
 
 
-def usage() -> str:
+def format_usage() -> str:
     """Return the grouped list of subcommands."""
     width = max(map(len, COMMANDS))
     lines = ["usage: sparkd COMMAND ...", "", "Run and inspect jobs on a Spark standalone cluster, and operate the cluster."]
@@ -64,7 +64,7 @@ def usage() -> str:
     return "\n".join([*lines, "", "Run `sparkd help COMMAND` or `sparkd COMMAND --help` for details."])
 
 
-def _unknown_command(name: str) -> str:
+def _unknown_command_message(name: str) -> str:
     """Return the error message for a name that is not a subcommand."""
     from .util.typos import closest_name
 
@@ -79,23 +79,23 @@ def _unknown_command(name: str) -> str:
     return f"sparkd: unknown command {name!r}; {advice}"
 
 
-def _help(topic: str) -> int:
+def _print_help(topic: str) -> int:
     """Print the help of the subcommand `topic`, or else the list of subcommands."""
     if topic in COMMANDS:
         return run([topic, "--help"])
-    print(usage(), flush=True)
+    print(format_usage(), flush=True)
     if topic and topic not in HELP:
-        print(_unknown_command(topic), file=sys.stderr)
+        print(_unknown_command_message(topic), file=sys.stderr)
     return 0
 
 
 def run(argv: Sequence[str]) -> int:
     """Run a subcommand and return its exit code. Each error is printed as one line on stderr."""
     if not argv:
-        print(usage(), file=sys.stderr)
+        print(format_usage(), file=sys.stderr)
         return 2
     if argv[0] in HELP:
-        return _help(argv[1] if len(argv) > 1 else "")
+        return _print_help(argv[1] if len(argv) > 1 else "")
     if argv[0] in ("--version", "-V"):
         from . import __version__
 
@@ -103,7 +103,7 @@ def run(argv: Sequence[str]) -> int:
         return 0
     name = argv[0]
     if name not in COMMANDS:
-        print(_unknown_command(name), file=sys.stderr)
+        print(_unknown_command_message(name), file=sys.stderr)
         return 2
     if sys.platform == "win32":
         print("sparkd: on Windows, sparkd needs WSL. Run `wsl --install`, and install sparkd in the Linux shell.", file=sys.stderr)
@@ -115,7 +115,7 @@ def run(argv: Sequence[str]) -> int:
     except KeyboardInterrupt:
         return 130
     except BrokenPipeError:
-        _drop_output()
+        _discard_stdout()
         return 1
     except Exception as error:
         if os.environ.get("SPARKD_DEBUG"):
@@ -148,7 +148,7 @@ def _describe_error(error: Exception) -> tuple[int, list[str]]:
     return 1, [f"{type(error).__name__}: {error} (set SPARKD_DEBUG=1 for a traceback)"]
 
 
-def _drop_output() -> None:
+def _discard_stdout() -> None:
     """Redirect stdout to /dev/null, so that the flush at exit does not fail on the closed pipe."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 

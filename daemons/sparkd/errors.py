@@ -29,7 +29,7 @@ class NotDurable(Exception):
     uncertain = False
 
 
-def repeat_advice(error: NotAlive | NotDurable) -> str:
+def retry_advice(error: NotAlive | NotDurable) -> str:
     """Return advice to append to the error of a kill or clear request that may have taken effect. Return "" if it had no effect."""
     return " The request was interrupted and may have taken effect in part or in full. Repeat it." if error.uncertain else ""
 
@@ -42,6 +42,6 @@ class ScheduleError(Exception):
         self.status = status
 
     @classmethod
-    def unknown(cls, name: str) -> ScheduleError:
+    def schedule_not_found(cls, name: str) -> ScheduleError:
         """Return the error for a schedule that does not exist, or that the client may not see."""
         return cls(404, f"The schedule {name[:80]} was not found. `sparkd list schedules` shows the names.")

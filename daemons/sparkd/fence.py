@@ -41,7 +41,9 @@ this command after a master stops. The latch of a running master is never delete
 The command prints its result and gives up after {LIMIT_S:g} s. The exit code is 2 for a usage error, and otherwise 0."""
 
 
-def fence(record_path: Path, secret: str = "", limit_s: float = LIMIT_S, session: minimal_client.Session | None = None) -> tuple[str, str]:
+def delete_dead_master_latch(
+    record_path: Path, secret: str = "", limit_s: float = LIMIT_S, session: minimal_client.Session | None = None
+) -> tuple[str, str]:
     """Delete the election znode (latch) named in the file `record_path` if its master is dead, and return (result, detail).
 
     The result is "fenced", "already gone", "nothing recorded", "another boot", "process alive", "denied" or "given up". This function
@@ -51,48 +53,50 @@ def fence(record_path: Path, secret: str = "", limit_s: float = LIMIT_S, session
     end = time.monotonic() + limit_s
     try:
         record = latch_record.load(record_path)
-        boot = latch_record.boot_id()
+        boot = latch_record.read_boot_id()
     except (OSError, latch_record.BadRecord) as error:
         return "nothing recorded", str(error)
     if record.boot != boot:
         return "another boot", record.latch
-    if not _dead(record, min(GRACE_S, limit_s)):
+    if not _wait_for_process_exit(record, min(GRACE_S, limit_s)):
         return "process alive", f"pid {record.pid}"
     try:
-        return _delete(record, secret, end, session)
+        return _delete_latch(record, secret, end, session)
     except Exception as error:
         return "given up", f"{type(error).__name__} {error}"
 
 
 def fence_and_log(record_path: Path, secret: str = "", limit_s: float = LIMIT_S, session: minimal_client.Session | None = None) -> str:
-    """Run `fence`, print a log line with the result, and return the result."""
+    """Run `delete_dead_master_latch`, print a log line with the result, and return the result."""
     began = time.monotonic()
-    result, detail = fence(record_path, secret, limit_s, session)
+    result, detail = delete_dead_master_latch(record_path, secret, limit_s, session)
     print(f"event=fence result={result!r} detail={detail!r} took_s={time.monotonic() - began:.3f}", flush=True)
     return result
 
 
-def _dead(record: latch_record.LatchRecord, grace_s: float) -> bool:
+def _wait_for_process_exit(record: latch_record.LatchRecord, grace_s: float) -> bool:
     end = time.monotonic() + grace_s
-    while latch_record.start_of(record.pid) == record.start:
+    while latch_record.read_process_start_ticks(record.pid) == record.start:
         if time.monotonic() > end:
             return False
         time.sleep(0.005)
     return True
 
 
-def _delete(record: latch_record.LatchRecord, secret: str, end: float, prepared: minimal_client.Session | None = None) -> tuple[str, str]:
+def _delete_latch(
+    record: latch_record.LatchRecord, secret: str, end: float, prepared: minimal_client.Session | None = None
+) -> tuple[str, str]:
     """Delete the dead master's election znode, trying each ZooKeeper server in turn until the time `end` (time.monotonic).
 
     The connection timeout grows after each failure.
     """
-    order, wait_s = minimal_client.servers(record.zookeeper), FIRST_WAIT_S
+    order, wait_s = minimal_client.shuffled_server_addresses(record.zookeeper), FIRST_WAIT_S
     problem, number, delete_sent = "ZooKeeper did not respond", 0, False
     tls = None
     while (now := time.monotonic()) < end:
         if prepared is not None:
             session, prepared = prepared, None
-            if not _catch_up(session, min(end, now + FIRST_WAIT_S)):
+            if not _sync_session(session, min(end, now + FIRST_WAIT_S)):
                 continue
         else:
             if record.tls is not None and tls is None:
@@ -110,11 +114,11 @@ def _delete(record: latch_record.LatchRecord, secret: str, end: float, prepared:
         try:
             # Use a short timeout, so that the loop soon tries the next server if this server hangs.
             # It is harmless if this server still deletes the node later.
-            session.until(min(end, time.monotonic() + RESPONSE_TIMEOUT_S))
-            if session.owner(record.latch) != _signed(record.session):
+            session.set_deadline(min(end, time.monotonic() + RESPONSE_TIMEOUT_S))
+            if session.read_owner_session_id(record.latch) != _to_signed_int64(record.session):
                 return "fenced" if delete_sent else "already gone", record.latch
             delete_sent = True  # The delete may succeed even if its response is lost.
-            return "fenced" if session.delete(record.latch) else "already gone", record.latch
+            return "fenced" if session.delete_znode(record.latch) else "already gone", record.latch
         except minimal_client.Denied:
             return "denied", "the ZooKeeper secret does not match the ACL of the election directory"
         except minimal_client.Lost as error:
@@ -124,21 +128,21 @@ def _delete(record: latch_record.LatchRecord, secret: str, end: float, prepared:
     return "given up", problem
 
 
-def _catch_up(session: minimal_client.Session, end: float) -> bool:
+def _sync_session(session: minimal_client.Session, end: float) -> bool:
     """Wait until the server of an older session has applied all transactions. On failure, close the session and return False.
 
     A lagging server could report a recently created latch as missing. Opening a new session is itself a transaction.
     """
     try:
-        session.until(end)
-        session.newest()
+        session.set_deadline(end)
+        session.query_latest_zxid()
     except (minimal_client.Lost, minimal_client.Denied):
         session.close()
         return False
     return True
 
 
-def _signed(number: int) -> int:
+def _to_signed_int64(number: int) -> int:
     """Convert a session id to its wire form, a signed 64-bit integer."""
     number &= 0xFFFFFFFFFFFFFFFF
     return number - (1 << 64) if number >> 63 else number

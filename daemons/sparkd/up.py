@@ -61,14 +61,14 @@ class LocalCluster:
         # The output of each run of the fence command, which deletes a dead master's election node in ZooKeeper.
         self.fences: list[str] = []
         self._report = told or (lambda _: None)
-        self._environ = self._clean(os.environ if environ is None else environ)
+        self._environ = self._build_child_environment(os.environ if environ is None else environ)
         self._guard: subprocess.Popen[bytes] | None = None
         self._lock = files.Lock(self.directory / "lock")
         self._token = Token()
         self._https = TlsConnections(client_context(self.shape.web_tls.ca_file)) if self.shape.web_tls else None
         self._writing = threading.Lock()
 
-    def _clean(self, environ: Mapping[str, str]) -> dict[str, str]:
+    def _build_child_environment(self, environ: Mapping[str, str]) -> dict[str, str]:
         """Return the children's environment. SPARK_* and SPARKD_* settings are removed, except SPARK_HOME, which drivers need."""
         kept = {name: value for name, value in environ.items() if not name.startswith(("SPARK_", "SPARKD_")) or name == "SPARK_HOME"}
         return {**kept, up_child.MARK: self.mark, "PYTHONUNBUFFERED": "1"}
@@ -105,7 +105,7 @@ class LocalCluster:
         """The file that contains the JWS key for REST tokens. It is used if `tokens` is enabled."""
         return self.directory / "token-key"
 
-    def _prepare(self) -> None:
+    def _prepare_directory(self) -> None:
         self.directory.mkdir(parents=True, exist_ok=True)
         self._lock_directory()
         given = os.environ.get("SPARKD_SECRET", "")
@@ -117,14 +117,14 @@ class LocalCluster:
 
     def _lock_directory(self) -> None:
         """Lock the directory, because two clusters would overwrite each other's files. Raises UpError."""
-        if self._lock.acquire():
+        if self._lock.try_acquire_lock():
             return
         by = ""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             by = f" (process {int(json.loads((self.directory / 'cluster.json').read_text())['pid'])})"
         raise UpError(f"{self.directory} is in use by another cluster{by}: stop that cluster, or choose another directory with --dir")
 
-    def _properties(self, own: Mapping[str, str]) -> str:
+    def _format_spark_defaults(self, own: Mapping[str, str]) -> str:
         values = {
             "spark.master": self.master_url,
             "spark.sparkd.secretFile": str(self.secret_file),
@@ -151,13 +151,13 @@ class LocalCluster:
         if tls := self.shape.web_tls:
             values |= {"spark.sparkd.web.tls.caFile": str(tls.ca_file or ""), "spark.sparkd.web.tls.keyFile": str(tls.key_file or "")}
         values |= self.shape.properties
-        return "".join(f"{key} {_escaped(value)}\n" for key, value in values.items())
+        return "".join(f"{key} {_escape_property_value(value)}\n" for key, value in values.items())
 
-    def _conf(self, name: str, own: Mapping[str, str]) -> dict[str, str]:
+    def _write_daemon_config(self, name: str, own: Mapping[str, str]) -> dict[str, str]:
         """Write a daemon's configuration directory, and return the daemon's environment."""
         conf = self.directory / name / "conf"
         conf.mkdir(parents=True, exist_ok=True)
-        _write_secret(conf / "spark-defaults.conf", self._properties(own))
+        _write_secret(conf / "spark-defaults.conf", self._format_spark_defaults(own))
         return {**self._environ, "SPARK_CONF_DIR": str(conf)}
 
     def latch_record(self, name: str) -> Path:
@@ -173,12 +173,12 @@ class LocalCluster:
         # The lock is needed because the monitor threads of all child processes call this method.
         with self._writing:
             description = json.dumps(self.describe(), indent=1).encode() + b"\n"
-            files.replace(self.directory / "cluster.json", description, durable=False, mode=0o666)
+            files.replace_atomically(self.directory / "cluster.json", description, durable=False, mode=0o666)
 
     def describe(self) -> dict[str, Any]:
         """Return PIDs, ports, URLs and files."""
 
-        def process(name: str) -> dict[str, Any]:
+        def describe_process(name: str) -> dict[str, Any]:
             child = self.children.get(name)
             return {
                 "name": name,
@@ -202,7 +202,7 @@ class LocalCluster:
             "ca_file": str(self.shape.web_tls.ca_file or "") if self.shape.web_tls else "",
             "masters": [
                 {
-                    **process(master.name),
+                    **describe_process(master.name),
                     "host": HOST,
                     "port": master.port,
                     "url": f"spark://{HOST}:{master.port}",
@@ -214,7 +214,7 @@ class LocalCluster:
             ],
             "workers": [
                 {
-                    **process(worker.name),
+                    **describe_process(worker.name),
                     "host": HOST,
                     "port": worker.port,
                     "web_ui": f"{scheme}://{HOST}:{worker.web}",
@@ -223,7 +223,8 @@ class LocalCluster:
                 for worker in self.ports.workers
             ],
             "zookeeper": [
-                {**process(f"zookeeper-{n}"), "endpoint": f"{HOST}:{client}"} for n, (client, _, _) in enumerate(self.ports.zookeeper, 1)
+                {**describe_process(f"zookeeper-{n}"), "endpoint": f"{HOST}:{client}"}
+                for n, (client, _, _) in enumerate(self.ports.zookeeper, 1)
             ],
         }
 
@@ -231,15 +232,17 @@ class LocalCluster:
 
     def _create_children(self) -> None:
         if self.shape.recovery == "zookeeper":
-            java = up_zookeeper.java(self._environ)
-            jars = up_zookeeper.class_path(self._environ, self.directory / "zookeeper")
+            java = up_zookeeper.find_java(self._environ)
+            jars = up_zookeeper.find_class_path(self._environ, self.directory / "zookeeper")
             servers = [up_zookeeper.Server(n, *ports, self.directory / f"zookeeper-{n}") for n, ports in enumerate(self.ports.zookeeper, 1)]
-            up_zookeeper.configure(servers, tls=self.shape.zookeeper_tls)
+            up_zookeeper.write_server_configs(servers, tls=self.shape.zookeeper_tls)
             for server in servers:
-                self._add(f"zookeeper-{server.number}", up_zookeeper.command(java, server, jars), server.directory, self._environ)
+                self._add_child(
+                    f"zookeeper-{server.number}", up_zookeeper.build_server_command(java, server, jars), server.directory, self._environ
+                )
         program = [sys.executable, "-m", "sparkd.cli"]
         for master in self.ports.masters:
-            environ = self._conf(
+            environ = self._write_daemon_config(
                 master.name,
                 {
                     "spark.master.rest.port": str(master.rest),
@@ -248,22 +251,22 @@ class LocalCluster:
                 },
             )
             flags = ["master", "-h", HOST, "-p", str(master.port), "--webui-port", str(master.web)]
-            self._add(master.name, [*program, *flags], self.directory / master.name, environ, fenced=True)
+            self._add_child(master.name, [*program, *flags], self.directory / master.name, environ, fenced=True)
         for worker in self.ports.workers:
-            environ = self._conf(worker.name, {"spark.worker.driverTerminateTimeout": "3s"})
+            environ = self._write_daemon_config(worker.name, {"spark.worker.driverTerminateTimeout": "3s"})
             flags = ["worker", "-h", HOST, "-p", str(worker.port), "--webui-port", str(worker.web), "-d", str(self.work_dir(worker.name))]
             flags += ["-c", str(self.shape.cores), "-m", f"{self.shape.memory_mb}m", self.master_url]
-            self._add(worker.name, [*program, *flags], self.directory / worker.name, environ)
+            self._add_child(worker.name, [*program, *flags], self.directory / worker.name, environ)
 
-    def _add(self, name: str, command: Sequence[str], directory: Path, environ: Mapping[str, str], fenced: bool = False) -> None:
-        def died(child: Child, _: int) -> None:
+    def _add_child(self, name: str, command: Sequence[str], directory: Path, environ: Mapping[str, str], fenced: bool = False) -> None:
+        def on_child_exit(child: Child, _: int) -> None:
             if fenced:
-                self._fence(child)
+                self._fence_dead_master(child)
             self.write_description()
 
-        self.children[name] = Child(name, command, directory, environ, self._report, died, lambda _: self.write_description())
+        self.children[name] = Child(name, command, directory, environ, self._report, on_child_exit, lambda _: self.write_description())
 
-    def _fence(self, child: Child) -> None:
+    def _fence_dead_master(self, child: Child) -> None:
         """Delete a dead master's ZooKeeper election node, so that a standby takes over immediately.
 
         In a real deployment, the systemd unit's ExecStopPost command does this.
@@ -291,10 +294,10 @@ class LocalCluster:
         Raises UpError, or MissingDependency if Java or ZooKeeper is not installed.
         """
         end = time.monotonic() + timeout_s
-        self._prepare()
+        self._prepare_directory()
         if not self.children:
             self._create_children()
-        self._guard = self._guard or up_child.guard(self.mark)
+        self._guard = self._guard or up_child.start_cleanup_guard(self.mark)
         for child in self.children.values():
             child.start()
         if self.shape.recovery == "zookeeper":
@@ -334,7 +337,7 @@ class LocalCluster:
         """Send SIGKILL to all remaining processes of the cluster, and release its directory."""
         for child in self.children.values():
             child.kill(restart=False) if child.running else child.terminate()
-        up_child.sweep(self.mark)
+        up_child.kill_cluster_processes(self.mark)
         if self._https:
             self._https.close()
         if self._guard is not None and self._guard.stdin is not None:
@@ -344,7 +347,7 @@ class LocalCluster:
             self._guard = None
         if self._lock.handle >= 0:  # Write the file only if this cluster holds the directory's lock. Another cluster may be using it.
             self.write_description()
-            self._lock.release()
+            self._lock.release_lock()
 
     def start_one(self, name: str) -> None:
         """Restart a stopped process without waiting for it to become ready."""
@@ -356,7 +359,7 @@ class LocalCluster:
 
     def resume(self, name: str) -> None:
         """Resume a suspended process with SIGCONT."""
-        self.children[name].signal(signal.SIGCONT)
+        self.children[name].send_signal(signal.SIGCONT)
 
     def __enter__(self) -> LocalCluster:
         """Start the cluster."""
@@ -408,9 +411,9 @@ class LocalCluster:
 
     def ask(self, master: Master, path: str, timeout_s: float = 1.0) -> Answer | None:
         """Send a GET request to a master's REST port. Return None if the master does not respond."""
-        return self._get(master.rest, path, timeout_s)
+        return self._http_get(master.rest, path, timeout_s)
 
-    def _get(self, port: int, path: str, timeout_s: float) -> Answer | None:
+    def _http_get(self, port: int, path: str, timeout_s: float) -> Answer | None:
         import http.client
 
         try:
@@ -427,18 +430,18 @@ class LocalCluster:
 
     def standbys(self) -> list[str]:
         """Return the names of the standbys that can take over. A master already reports STANDBY before it has joined the election."""
-        answers = {master.name: self._get(master.web, "/readyz", 1.0) for master in self.ports.masters}
+        answers = {master.name: self._http_get(master.web, "/readyz", 1.0) for master in self.ports.masters}
         return [name for name, answer in answers.items() if answer and answer.status == 200 and answer.body["status"] == "STANDBY"]
 
     def wait_standbys(self, timeout_s: float = 30.0) -> list[str]:
         """Wait until all masters except the leader can take over, and return their names. Raises UpError."""
         wanted, ready = self.shape.masters - 1, []
-        for _ in self._polled(timeout_s):
+        for _ in self._poll_until_timeout(timeout_s):
             if len(ready := self.standbys()) == wanted:
                 return ready
         raise UpError(f"{len(ready)} of {wanted} standbys can take over after {timeout_s:.0f} s; see the logs in {self.directory}")
 
-    def _polled(self, timeout_s: float, every_s: float = 0.05) -> Iterator[None]:
+    def _poll_until_timeout(self, timeout_s: float, every_s: float = 0.05) -> Iterator[None]:
         end = time.monotonic() + timeout_s
         while True:
             yield
@@ -450,21 +453,23 @@ class LocalCluster:
         """Wait for exactly one ALIVE master with `workers` ALIVE workers (default: all), and return its name. Raises UpError."""
         wanted = self.shape.workers if workers is None else workers
         alive, states = [], {}
-        for _ in self._polled(timeout_s):
+        for _ in self._poll_until_timeout(timeout_s):
             refused = next((child for child in self.children.values() if child.refused), None)
             if refused:
-                raise UpError(f"{refused.name} failed to start: {refused.tail(1)}")
+                raise UpError(f"{refused.name} failed to start: {refused.read_log_tail(1)}")
             dying = next((child for child in self.children.values() if child.short_lives > HOPELESS), None)
             if dying:
-                raise UpError(f"{dying.name} keeps exiting after it starts (see {dying.log}): {dying.tail(1)}")
+                raise UpError(f"{dying.name} keeps exiting after it starts (see {dying.log}): {dying.read_log_tail(1)}")
             states = self.statuses()
             alive = [name for name, status in states.items() if status == "ALIVE"]
-            if len(alive) == 1 and self._alive_workers(alive[0]) >= wanted:
+            if len(alive) == 1 and self._count_alive_workers(alive[0]) >= wanted:
                 return alive[0]
-        last = "\n".join(f"--- {name}: {child.log}\n{child.tail()}" for name, child in self.children.items() if not name.startswith("zoo"))
+        last = "\n".join(
+            f"--- {name}: {child.log}\n{child.read_log_tail()}" for name, child in self.children.items() if not name.startswith("zoo")
+        )
         raise UpError(f"no leader with {wanted} workers after {timeout_s:.0f} s: {states}\n{last}")
 
-    def _alive_workers(self, name: str) -> int:
+    def _count_alive_workers(self, name: str) -> int:
         master = next(one for one in self.ports.masters if one.name == name)
         answer = self.ask(master, "/sparkd/v1/workers")
         rows = answer.body.get("workers", []) if answer and isinstance(answer.body, dict) else []
@@ -474,22 +479,22 @@ class LocalCluster:
         """Wait until ZooKeeper has a leader and `members` servers (default: all) are serving. Raises UpError."""
         wanted = members or len(self.ports.zookeeper)
         modes: list[str] = []
-        for _ in self._polled(timeout_s, 0.1):
+        for _ in self._poll_until_timeout(timeout_s, 0.1):
             modes = self.zookeeper_modes()
             serving = [mode for mode in modes if mode in ("leader", "follower", "standalone")]
             if len(serving) >= wanted and any(mode in ("leader", "standalone") for mode in serving):
                 return
-        logs = "\n".join(f"--- {child.log}\n{child.tail()}" for name, child in self.children.items() if name.startswith("zoo"))
+        logs = "\n".join(f"--- {child.log}\n{child.read_log_tail()}" for name, child in self.children.items() if name.startswith("zoo"))
         raise UpError(f"ZooKeeper has no quorum after {timeout_s:.0f} s: {modes}\n{logs}")
 
     def zookeeper_modes(self) -> list[str]:
         """Return each server's mode: leader, follower, standalone, looking or down."""
         tls = self.shape.zookeeper_tls
         context = client_context(tls.ca_file, tls.key_file) if tls else None
-        return [up_zookeeper.mode(client, tls=context) for client, _, _ in self.ports.zookeeper]
+        return [up_zookeeper.query_server_mode(client, tls=context) for client, _, _ in self.ports.zookeeper]
 
 
-def _escaped(value: str) -> str:
+def _escape_property_value(value: str) -> str:
     return value.replace("\\", "\\\\").replace("\n", "\\n")
 
 

@@ -20,7 +20,7 @@ names:
     from: [plugins/modules/etc_hosts.py]
   - paths: [/etc/systemd/system/spark-ha-names.service, /opt/spark-ha/names.json, /opt/spark-ha/restore-names.py]
     task: main.yml
-    from: [plugins/module_utils/topology/boot_files.py:contents]
+    from: [plugins/module_utils/topology/boot_files.py:build_boot_file_contents]
 
 spark:
   - paths: [/etc/spark/spark-env.sh]
@@ -29,26 +29,26 @@ spark:
     from:
       - templates/spark-env.sh.j2
       - plugins/module_utils/install/settings/spark_config.py:daemon_properties
-      - plugins/module_utils/install/settings/spark_config.py:environment_sections
+      - plugins/module_utils/install/settings/spark_config.py:spark_env_sections
   - paths: [/etc/spark/spark-env-secrets.sh, /etc/spark/daemon-secrets.opts]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_daemon_files]
+    from: [plugins/module_utils/install/spark_files.py:_spark_env_entries]
   - paths: [/etc/spark/spark-defaults.conf]
     task: configure.yml
     from: [templates/spark-defaults.conf.j2, plugins/module_utils/install/settings/spark_config.py:application_defaults]
   - paths: [/etc/spark/portable-defaults.conf]
     task: configure.yml
-    from: [templates/portable-defaults.conf.j2, daemons/sparkd/config/portability.py:portable]
+    from: [templates/portable-defaults.conf.j2, daemons/sparkd/config/portability.py:select_portable_defaults]
   - paths: [/etc/spark/worker-capacities.json]
     task: configure.yml
-    from: [plugins/module_utils/preflight/auto_size.py:compute]
+    from: [plugins/module_utils/preflight/auto_size.py:compute_sizes]
   - paths: [/etc/spark/.cluster-defaults.json]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_defaults_record]
+    from: [plugins/module_utils/install/spark_files.py:_defaults_record_entry]
   - paths: [/etc/spark/java-opts]
     note: "Options for all of Spark's JVMs."
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_configuration_files]
+    from: [plugins/module_utils/install/spark_files.py:_configuration_entries]
   - paths: [/etc/spark/workers, /etc/spark/slaves]
     task: configure.yml
     from: [templates/workers.j2]
@@ -58,19 +58,19 @@ spark:
   - paths: [/etc/spark/NAME, /etc/spark/.extra-files, /etc/spark/without-secrets/]
     note: "The files of `spark_conf_files`, their list, and copies without secrets."
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_configuration_files]
+    from: [plugins/module_utils/install/spark_files.py:_configuration_entries]
   - paths: [/etc/spark/operator.token]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_operator_token]
+    from: [plugins/module_utils/install/spark_files.py:_operator_token_entry]
   - paths: [/etc/spark/users/, /var/lib/spark-users/]
     task: configure.yml
-    from: [plugins/module_utils/install/access/user_files.py:arguments, plugins/modules/spark_users.py]
+    from: [plugins/module_utils/install/access/user_files.py:build_module_arguments, plugins/modules/spark_users.py]
   - paths: [/etc/spark/.DAEMON-defaults]
     task: configure.yml
-    from: [plugins/module_utils/install/settings/daemon_defaults.py:digest_files]
+    from: [plugins/module_utils/install/settings/daemon_defaults.py:settings_digest_files]
   - paths: [/etc/spark/connectors.lock]
     task: configure.yml
-    from: [plugins/module_utils/install/settings/connectors.py:lock_text]
+    from: [plugins/module_utils/install/settings/connectors.py:format_lock]
   - paths: [/etc/profile.d/spark-ha.sh]
     task: configure.yml
     from: [templates/profile.sh.j2, plugins/module_utils/install/settings/spark_config.py:login_environment]
@@ -82,17 +82,17 @@ spark:
     from: [templates/needrestart.conf.j2]
   - paths: [/etc/tmpfiles.d/spark-ha.conf]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_application_files]
+    from: [plugins/module_utils/install/spark_files.py:_logging_and_workers_entries]
   - paths: [/opt/spark/spark-VERSION/]
     task: main.yml
-    from: [plugins/module_utils/install/downloads/spark_layout.py:repack]
+    from: [plugins/module_utils/install/downloads/spark_layout.py:repack_distribution]
   - paths: [/opt/spark/current]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:spark_files]
+    from: [plugins/module_utils/install/spark_files.py:build_file_entries]
   - paths: [/opt/spark/current/extra-jars/]
     note: "With the Apache daemons, the directory also contains sparkd-writes.jar."
     task: configure.yml
-    from: [plugins/module_utils/install/spark_extras.py:jar_entries, plugins/module_utils/install/spark_files.py:_connector_files]
+    from: [plugins/module_utils/install/spark_extras.py:plan_jar_changes, plugins/module_utils/install/spark_files.py:_connector_file_entries]
   - paths: [/opt/spark/current/sbin/spark-service.sh, /opt/spark/current/sbin/spark-command.sh]
     note: "Scripts such as start-master.sh are links to these files."
     task: configure.yml
@@ -114,13 +114,13 @@ spark:
     from: [plugins/module_utils/install/access/secure_accounts.py]
   - paths: [/opt/spark-ha/disks.json, /opt/spark-ha/prepare-disks.py]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_disk_files]
+    from: [plugins/module_utils/install/spark_files.py:_disk_setup_script_entries]
   - paths: [/opt/spark-ha/packages/]
     task: packages.yml
     from: [plugins/action/python_packages.py]
   - paths: [/var/lib/spark/, /var/log/spark/]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_directories]
+    from: [plugins/module_utils/install/spark_files.py:_directory_entries]
 
 scala:
   - paths: [/opt/scala/current]
@@ -130,7 +130,7 @@ scala:
 sparkd:
   - paths: [/opt/sparkd/current, /usr/local/bin/sparkd]
     task: main.yml
-    from: [plugins/module_utils/install/downloads/sparkd_tree.py:pack, plugins/modules/sparkd_install.py]
+    from: [plugins/module_utils/install/downloads/sparkd_tree.py:pack_archive, plugins/modules/sparkd_install.py]
   - paths: [/var/lib/spark/secrets/, /var/lib/spark/secret-versions/, /etc/spark-master/, /etc/spark-ha/access/token]
     task: secrets.yml
     from: [plugins/filter/sparkd_secrets.py, roles/sparkd/vars/main.yml:_sparkd_notification_files]

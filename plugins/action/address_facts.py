@@ -19,7 +19,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: dict[str, Any] = self._execute_module(module_name="ansible.legacy.setup", module_args=arguments, task_vars=task_vars)
         self._remove_tmp_path(self._connection._shell.tmpdir)
         if result.get("failed"):
-            facts = survey.address_facts(self._low_level_execute_command(survey.ADDRESS_COMMAND, sudoable=False)["stdout"])
+            facts = survey.parse_address_facts(self._low_level_execute_command(survey.ADDRESS_COMMAND, sudoable=False)["stdout"])
             if "ansible_hostname" in facts:
                 return {"changed": False, "ansible_facts": facts}
         return result

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 ARCHIVE = {key: {"type": "str", "required": True} for key in ("name", "path", "sha256")}
@@ -11,7 +11,7 @@ ARCHIVE = {key: {"type": "str", "required": True} for key in ("name", "path", "s
 class ActionModule(HostAction):
     """See the documentation of the artifact_install module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Transfer and unpack the archive, unless it is already installed."""
-        arguments = documented_arguments(self, archive={"options": ARCHIVE})
+        arguments = validate_task_arguments(self, archive={"options": ARCHIVE})
         self.install_archive(arguments["archive"], arguments["dest"], arguments["mirror"], strip_components=arguments["strip_components"])

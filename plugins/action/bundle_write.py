@@ -12,14 +12,14 @@ from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven, python_lock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter, platforms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter, parse_platforms
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, TreeError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala import Scala
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
-from ansible_collections.spark_ha.standalone.plugins.modules.spark_artifact import prepare
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import writable
+from ansible_collections.spark_ha.standalone.plugins.modules.spark_artifact import prepare_spark_archives
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import require_writable_directory
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import DOWNLOAD_TIMEOUT_S, HostVariables
 
 ROOT = Path(__file__).resolve().parent.parent.parent
@@ -34,7 +34,7 @@ class InventoryVariables(HostVariables):
             return super().__getitem__(name)
         except AnsibleError as error:
             raise ValueError(
-                f"{name} of {self._raw['inventory_hostname']} cannot be evaluated: {artifacts.without_logins(error.message)}. "
+                f"{name} of {self._raw['inventory_hostname']} cannot be evaluated: {artifacts.redact_logins(error.message)}. "
                 "playbooks/bundle.yml gathers no facts. If the value depends on facts, set it by group or by host instead."
             ) from None
 
@@ -51,56 +51,56 @@ class Contents:
         self.packages: list[str] = []
         self.package_targets = set(hosts)
 
-    def add_host(self, variables: Mapping[str, Any]) -> None:
+    def add_host_downloads(self, variables: Mapping[str, Any]) -> None:
         """Add the downloads of one host. Raises ArtifactError, ValueError, OSError."""
         groups, version = set(variables["group_names"]), str(variables["spark_version"])
-        self._add_spark(variables, version, variables["spark_source"], variables["spark_checksum"])
+        self._add_spark_archive(variables, version, variables["spark_source"], variables["spark_checksum"])
         if "zookeeper" in groups and variables["zookeeper_source"] == "archive":
             urls = [mirror.rstrip("/") + variables["_zookeeper_tarball"] for mirror in variables["zookeeper_mirrors"]]
             if not urls:
                 raise ValueError("zookeeper_source is archive and zookeeper_mirrors is empty. Add https://archive.apache.org/dist")
-            self._add_url(urls, variables["zookeeper_checksum"], ".sha512")
+            self._download_into_bundle(urls, variables["zookeeper_checksum"], ".sha512")
         for name in ("python_archive", "java_archive"):
             if "://" in (source := str(variables[name] or "")):
-                self._add_url([source], variables[f"{name}_checksum"])
+                self._download_into_bundle([source], variables[f"{name}_checksum"])
             elif source:
                 self.local_files.add(source)
         if groups & set(KNOWN_GROUPS) != {"zookeeper"}:
-            self._add_spark_host(variables, version)
+            self._add_spark_host_downloads(variables, version)
 
-    def _add_spark_host(self, variables: Mapping[str, Any], version: str) -> None:
-        self.packages = python_lock.requirements(variables["spark_python_packages"])
-        for python in python_extras.parse(variables["python_extra_versions"]):
-            self._add_python(python)
+    def _add_spark_host_downloads(self, variables: Mapping[str, Any], version: str) -> None:
+        self.packages = python_lock.parse_requirements(variables["spark_python_packages"])
+        for python in python_extras.parse_entries(variables["python_extra_versions"]):
+            self._add_python_archives(python)
         for extra in map(str, variables["_spark_extra_versions"]):
-            self._add_spark(variables, extra, variables["_spark_extra_source"], variables["spark_extra_checksums"].get(extra))
+            self._add_spark_archive(variables, extra, variables["_spark_extra_source"], variables["spark_extra_checksums"].get(extra))
         if variables["scala_source"] == "archive":
             names = ("scala_version", "scala_urls", "scala_checksum", "cluster_scala_line", "spark_version")
             scala = Scala({**{name: variables[name] for name in names}, "spark_artifact": self.sparks[version]})
-            self._add_url(scala.archive_urls(), variables["scala_checksum"])
-        jars = spark_extras.jars(variables["spark_extra_jars"])
-        if connectors.selected(variables) and self._is_new(connectors.LOCK):
+            self._download_into_bundle(scala.archive_urls(), variables["scala_checksum"])
+        jars = spark_extras.parse_extra_jars(variables["spark_extra_jars"])
+        if connectors.required_connectors(variables) and self._mark_fetched_if_new(connectors.LOCK):
             earlier = self._writer.directory / connectors.LOCK
-            lock = maven.locked(variables, connectors.parse_lock(earlier.read_bytes()) if earlier.is_file() else {})
-            self._writer.add_text(connectors.LOCK, connectors.lock_text(lock))
-            jars += maven.jars(lock, variables["spark_maven_repositories"])
+            lock = maven.resolve_connector_lock(variables, connectors.parse_lock(earlier.read_bytes()) if earlier.is_file() else {})
+            self._writer.add_text_file(connectors.LOCK, connectors.format_lock(lock))
+            jars += maven.locked_jars(lock, variables["spark_maven_repositories"])
         for jar in jars:
             if not jar.is_url:
                 self.local_files.add(jar.source)
-            elif self._is_new(jar.source, str(jar.checksum)):
-                self._writer.add_download(jar.source, *spark_extras.download(jar, self._cache))
+            elif self._mark_fetched_if_new(jar.source, str(jar.checksum)):
+                self._writer.add_download(jar.source, *spark_extras.download_jar(jar, self._cache))
 
-    def _add_python(self, python: python_extras.ExtraPython) -> None:
+    def _add_python_archives(self, python: python_extras.ExtraPython) -> None:
         # A host whose own Python has this version needs no archive.
         for machine in sorted({host.machine for host in self._hosts if host.python != python.version}):
             self.package_targets.add(Target(python.version, machine))
-            sources = python.sources(machine)
+            sources = python.archive_sources(machine)
             if "://" in sources[0]:
-                self._add_url(sources, python.checksum_for(machine), subdirectory=python.directory_name(machine))
+                self._download_into_bundle(sources, python.archive_checksum(machine), subdirectory=python.directory_name(machine))
             else:
                 self.local_files.add(sources[0])
 
-    def _add_spark(self, variables: Mapping[str, Any], version: str, source: str, checksum: str | None) -> None:
+    def _add_spark_archive(self, variables: Mapping[str, Any], version: str, source: str, checksum: str | None) -> None:
         if version not in self.sparks:
             request = {
                 "version": version,
@@ -111,15 +111,15 @@ class Contents:
                 "cache_dir": self._cache,
                 "timeout": DOWNLOAD_TIMEOUT_S,
             }
-            self.sparks[version] = prepare(request, check_mode=False)
-            self._writer.add_spark(Path(self.sparks[version]["spark"]["path"]))
+            self.sparks[version] = prepare_spark_archives(request, check_mode=False)
+            self._writer.add_spark_archive(Path(self.sparks[version]["spark"]["path"]))
 
-    def _add_url(self, urls: list[str], checksum: str, suffix: str = "", subdirectory: str = "") -> None:
-        if self._is_new(*urls, checksum):
+    def _download_into_bundle(self, urls: list[str], checksum: str, suffix: str = "", subdirectory: str = "") -> None:
+        if self._mark_fetched_if_new(*urls, checksum):
             _, path, sha256 = artifacts.fetch_into_cache(self._cache / subdirectory, urls, checksum, suffix)
             self._writer.add_download(urls[0], path, sha256)
 
-    def _is_new(self, *key: str) -> bool:
+    def _mark_fetched_if_new(self, *key: str) -> bool:
         new = key not in self._fetched
         self._fetched.add(key)
         return new
@@ -134,42 +134,42 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Write the bundle and return a summary."""
         result: dict[str, Any] = super().run(tmp, task_vars)
         try:
-            return {**result, **self._write(task_vars or {})}
+            return {**result, **self._write_bundle(task_vars or {})}
         except (artifacts.ArtifactError, TreeError, ValueError, OSError) as error:
             return {**result, "failed": True, "msg": str(error).replace(artifacts.OFFLINE_HINT, "This playbook needs network access.")}
 
-    def _write(self, task_vars: dict[str, Any]) -> dict[str, Any]:
-        defaults, internal = self._role_files("*/defaults/**/*.yml"), self._role_files("*/vars/**/*.yml")
+    def _write_bundle(self, task_vars: dict[str, Any]) -> dict[str, Any]:
+        defaults, internal = self._load_role_variables("*/defaults/**/*.yml"), self._load_role_variables("*/vars/**/*.yml")
 
-        def scope(given: Mapping[str, Any]) -> InventoryVariables:
+        def variables_with_role_defaults(given: Mapping[str, Any]) -> InventoryVariables:
             variables = {**defaults, **internal, **given, "hostvars": task_vars["hostvars"]}
             return InventoryVariables(Templar(loader=self._loader, variables=variables), variables)
 
-        options = scope(task_vars)
+        options = variables_with_role_defaults(task_vars)
         directory, cache = (Path(options[name]).expanduser().resolve() for name in ("bundle_dir", "cluster_cache_dir"))
-        hosts, controllers = (platforms(name, options[name]) for name in ("bundle_host_platforms", "bundle_controller_platforms"))
+        hosts, controllers = (parse_platforms(name, options[name]) for name in ("bundle_host_platforms", "bundle_controller_platforms"))
         if self._task.check_mode:
             return {"changed": True, "path": str(directory), "msg": f"would write a bundle to {directory}"}
-        writer = BundleWriter(Path(writable(str(directory), "bundle_dir")))
+        writer = BundleWriter(Path(require_writable_directory(str(directory), "bundle_dir")))
         contents = Contents(writer, cache, hosts)
-        for given in _cluster_hosts(task_vars):
-            contents.add_host(scope(given))
+        for given in _raw_variables_of_cluster_hosts(task_vars):
+            contents.add_host_downloads(variables_with_role_defaults(given))
         lock = (ROOT / "daemons/sparkd/requirements.lock").read_text(encoding="utf-8")
         writer.add_wheels(cache, lock, {options["_spark_master_wheel"]: options["_spark_master_wheel_sha256"]}, hosts, controllers)
         if contents.packages:
             try:
-                writer.add_packages(cache, contents.packages, sorted(contents.package_targets, key=str))
+                writer.add_python_packages(cache, contents.packages, sorted(contents.package_targets, key=str))
             except artifacts.ArtifactError as error:
                 raise ValueError(f"{error} If the hosts do not need that platform, omit it from bundle_host_platforms.") from None
         lines = [
-            f"The bundle is in {directory} ({writer.finish() / 1e6:.0f} MB, Spark {', '.join(contents.sparks)}).",
+            f"The bundle is in {directory} ({writer.write_manifest_and_prune() / 1e6:.0f} MB, Spark {', '.join(contents.sparks)}).",
             "Copy it to the controller and set cluster_bundle to its path. Its README explains how to install Ansible there.",
         ]
         if contents.local_files:
             lines.append(f"Also copy these local files, which the bundle does not contain: {', '.join(sorted(contents.local_files))}")
         return {"changed": writer.changed, "path": str(directory), "msg": "\n".join(lines)}
 
-    def _role_files(self, pattern: str) -> dict[str, Any]:
+    def _load_role_variables(self, pattern: str) -> dict[str, Any]:
         """Read the roles' variable files that match `pattern`, and return the variables without templating them.
 
         The files are read directly because importing the roles could contact the hosts to gather facts.
@@ -181,7 +181,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return found
 
 
-def _cluster_hosts(task_vars: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+def _raw_variables_of_cluster_hosts(task_vars: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     """Yield the untemplated variables of each cluster host, masters first. Hosts that --limit excludes are included."""
     groups = sorted(KNOWN_GROUPS, key=lambda group: (group == "zookeeper", group != "spark_masters"))
     for host in dict.fromkeys(host for group in groups for host in task_vars["groups"].get(group, ())):

@@ -9,19 +9,19 @@ from typing import Any, ClassVar
 from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.parsing.vault import is_encrypted
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import for_backup
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import select_secrets_for_backup
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file import (
     LIMIT,
     Backup,
     BackupError,
     decode,
     encode,
-    has_default_name,
-    verify,
+    is_default_file_name,
+    verify_backup,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import printable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import summary
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import replace_control_characters
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import format_summary
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 
@@ -37,20 +37,20 @@ class ActionModule(DocumentedAction):
         variable = "backup_file" if args["records"] is not None else "backup_verify" if args["verify"] else "restore_from"
         try:
             if args["records"] is not None:
-                saved = for_backup(args["secrets"] or {})
-                return self._save(path, Backup(args["cluster"] or "", args["records"], saved), args["keep"])
+                saved = select_secrets_for_backup(args["secrets"] or {})
+                return self._save_and_prune_backups(path, Backup(args["cluster"] or "", args["records"], saved), args["keep"])
             if args["verify"]:
-                found, records = verify(self._read(path))
+                found, records = verify_backup(self._read_and_decrypt(path))
                 secrets = ", ".join(sorted(found.secrets)) or "none"
-                lines = [f"{path} is a valid backup of {found.cluster or 'the records'}:", *summary(records), f"secrets: {secrets}"]
-                self._display.display("\n".join(map(printable, lines)))
+                lines = [f"{path} is a valid backup of {found.cluster or 'the records'}:", *format_summary(records), f"secrets: {secrets}"]
+                self._display.display("\n".join(map(replace_control_characters, lines)))
                 return {"cluster": found.cluster}
-            found = decode(self._read(path))
+            found = decode(self._read_and_decrypt(path))
         except BackupError as error:
-            raise AnsibleActionFail(runnable(f"{variable}={path}: {error}. Nothing was changed")) from None
+            raise AnsibleActionFail(make_commands_runnable(f"{variable}={path}: {error}. Nothing was changed")) from None
         return {"cluster": found.cluster, **({} if args["check"] else {"records": found.records, "secrets": dict(found.secrets)})}
 
-    def _read(self, path: Path) -> str:
+    def _read_and_decrypt(self, path: Path) -> str:
         """Return the decrypted text of a file. Raises BackupError."""
         vault = self._loader._vault
         try:
@@ -70,15 +70,15 @@ class ActionModule(DocumentedAction):
         except AnsibleError as error:
             raise BackupError(f"the file is damaged, or cannot be decrypted with this vault password ({error})") from error
 
-    def _save(self, path: Path, backup: Backup, keep: int) -> dict[str, Any]:
+    def _save_and_prune_backups(self, path: Path, backup: Backup, keep: int) -> dict[str, Any]:
         """Write and verify a backup. Delete old backups only after both steps have succeeded."""
         if keep < 0:
             raise AnsibleActionFail(f"backup_keep is {keep}. Set it to the number of backups to keep, or to 0 to keep all.")
-        if keep and not has_default_name(path.name, backup.cluster):
+        if keep and not is_default_file_name(path.name, backup.cluster):
             raise AnsibleActionFail(f"backup_keep={keep} needs the default file names. Set backup_dir instead of backup_file={path}.")
         text = encode(backup)
-        cluster_id = verify(text)[1].cluster_id
-        lines = [self._write(path, text)]
+        cluster_id = verify_backup(text)[1].cluster_id
+        lines = [self._write_and_verify_file(path, text)]
         for old in self._older_backups(path, backup.cluster, cluster_id)[keep - 1 :] if keep else ():
             try:
                 if not self._task.check_mode:
@@ -95,9 +95,9 @@ class ActionModule(DocumentedAction):
         """
         made_ms = {}
         for path in new.parent.glob("*.json"):
-            if path != new and has_default_name(path.name, cluster) and path.is_file() and not path.is_symlink():
+            if path != new and is_default_file_name(path.name, cluster) and path.is_file() and not path.is_symlink():
                 try:
-                    found, records = verify(self._read(path))
+                    found, records = verify_backup(self._read_and_decrypt(path))
                 except BackupError as error:
                     self._display.warning(f"backup_keep ignores {path}: {error}")
                     continue
@@ -105,7 +105,7 @@ class ActionModule(DocumentedAction):
                     made_ms[path] = records.made_ms
         return sorted(made_ms, key=lambda path: (made_ms[path], path), reverse=True)
 
-    def _write(self, path: Path, text: str) -> str:
+    def _write_and_verify_file(self, path: Path, text: str) -> str:
         """Write a new file, read it back, and return a description."""
         vault = self._loader._vault
         encrypted = bool(vault.secrets)
@@ -124,7 +124,7 @@ class ActionModule(DocumentedAction):
                 file.write(content)
                 file.flush()
                 os.fsync(file.fileno())
-            if self._read(path) != text:
+            if self._read_and_decrypt(path) != text:
                 raise BackupError("the file differs from the data that was written")
         except (OSError, BackupError) as error:
             path.unlink(missing_ok=True)  # A partial backup cannot be restored.

@@ -21,7 +21,7 @@ from ansible import context
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.rules import Holder
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import without_closing_notice
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import strip_connection_closed_notice
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock import processes, watcher
 
@@ -35,8 +35,8 @@ class ActionModule(DocumentedAction):
 
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Save the connection to this loop item's host. On the last item of the task's loop, acquire the lock on all these hosts."""
-        self._correct_address(variables["hostvars"][args["host"]])
-        _lock_hosts[str(args["host"])] = watcher.LockHost(str(args["path"]), self._execute)
+        self._use_delegate_ssh_address(variables["hostvars"][args["host"]])
+        _lock_hosts[str(args["host"])] = watcher.LockHost(str(args["path"]), self._run_shell_command)
         if self._task.check_mode or not args["last"]:
             return {"changed": False}
         if not args["path"].startswith("/"):
@@ -45,11 +45,11 @@ class ActionModule(DocumentedAction):
             raise AnsibleActionFail(f"lock_expiry_s is {args['expiry_s']}. Set it to {MIN_EXPIRY_S} or more.")
         if args["wait_s"] < 0:
             raise AnsibleActionFail(f"lock_wait_s is {args['wait_s']}. Set it to 0 or more.")
-        if watcher.confirm_lock():
+        if watcher.confirm_lock_is_held():
             return {"changed": False}
-        return dict(watcher.start(_this_run(int(args["expiry_s"])), _lock_hosts, args["wait_s"], args["force"]))
+        return dict(watcher.start_watcher(_build_lock_holder(int(args["expiry_s"])), _lock_hosts, args["wait_s"], args["force"]))
 
-    def _correct_address(self, variables: Mapping[str, Any]) -> None:
+    def _use_delegate_ssh_address(self, variables: Mapping[str, Any]) -> None:
         """Make the ssh connection use the address of the host that the task is delegated to.
 
         An inventory may set ``ansible_host: "{{ inventory_hostname }}.example.com"``. For a delegated task, Ansible renders this template
@@ -59,18 +59,18 @@ class ActionModule(DocumentedAction):
         if address and self._connection.transport == "ssh":
             self._connection.set_option("host", str(address))
 
-    def _execute(self, command: str) -> str:
+    def _run_shell_command(self, command: str) -> str:
         result = self._low_level_execute_command(command)
-        return f"{result['stdout']}\n{without_closing_notice(result['stderr'])}"
+        return f"{result['stdout']}\n{strip_connection_closed_notice(result['stderr'])}"
 
 
-def _this_run(expiry_s: int) -> Holder:
+def _build_lock_holder(expiry_s: int) -> Holder:
     """Return the record that identifies this playbook run in the lock file.
 
     The task runs in a child process of ansible-playbook, so the record contains the parent's pid.
     """
     pid = os.getppid()
-    process = processes.inspect(pid)
+    process = processes.read_process_info(pid)
     if process is None:
         raise AnsibleActionFail(f"Could not inspect the ansible-playbook process {pid}. The controller needs /proc or ps.")
     try:

@@ -12,9 +12,9 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.transfer import (
     TransferError,
-    checked_name,
-    requested_files,
-    unpack,
+    decompress_chunks,
+    validate_file_name,
+    validate_received_files,
 )
 
 
@@ -31,16 +31,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if answer.get("failed") or "files" not in answer:
             return {**result, **answer, "changed": False}
         home = Path(str(directory)).resolve()
-        logs = home / "logs" / checked_name(str((task_vars or {}).get("inventory_hostname", "host")))
+        logs = home / "logs" / validate_file_name(str((task_vars or {}).get("inventory_hostname", "host")))
         try:
             # Validate all names before writing any file.
-            files = requested_files(answer["files"], self._task.args.get("files") or {})
-            journals = requested_files(answer.get("logs", {}), self._task.args.get("units") or ())
+            files = validate_received_files(answer["files"], self._task.args.get("files") or {})
+            journals = validate_received_files(answer.get("logs", {}), self._task.args.get("units") or ())
             truncated = [name for name in files if name in (answer.get("truncated") or ())]
             for name, text in files.items():
-                _write(home / name, text)
+                _decompress_to_file(home / name, text)
             for name, text in journals.items():
-                _write(logs / name, text)
+                _decompress_to_file(logs / name, text)
         except TransferError as error:
             raise AnsibleActionFail(str(error)) from None
         except OSError as error:
@@ -50,8 +50,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return {**result, "changed": False, "collected": [*files, *journals], "truncated": truncated}
 
 
-def _write(path: Path, text: str) -> None:
+def _decompress_to_file(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("wb") as file:
-        for piece in unpack(text):
+        for piece in decompress_chunks(text):
             file.write(piece)

@@ -15,18 +15,18 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import judge, recorded_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import expectations
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import evaluate_drill, measured_threshold_terms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import parse_expectations
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse_recording
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.checks import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import DRILLS_AND_SOAK, SOAK
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import on_seat_clock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, effective_bounds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import convert_to_observer_clock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, effective_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
@@ -41,7 +41,7 @@ class ActionModule(DocumentedAction):
         planned = args["planned"]
         plan, about, directory = planned["plan"], planned["wanted"]["about"], Path(planned["directory"]).resolve()
         soaked = plan["drill"] == SOAK.name
-        healing, unhealed = controller.healing_results(variables, str(about["drill_dir"]))
+        healing, unhealed = controller.cleanup_records_and_errors(variables, str(about["drill_dir"]))
         for line in unhealed:
             self._display.display(line, color=constants.COLOR_ERROR)
         try:
@@ -49,9 +49,9 @@ class ActionModule(DocumentedAction):
             # If the drill was aborted before its first step, the `clock` argument is empty and there are no recorded faults to read.
             turns = [json.loads(line) for line in controller.read_lines(directory / controller.TURNS)] if soaked and args["clock"] else []
             if args["clock"]:
-                clock = controller.clock_of(args["clock"])
-                turns = [{**turn, "steps": on_seat_clock(turn["steps"], clock)} for turn in turns]
-                steps = [line for turn in turns for line in turn["steps"]] if soaked else on_seat_clock(args["steps"], clock)
+                clock = controller.parse_clock_readings(args["clock"])
+                turns = [{**turn, "steps": convert_to_observer_clock(turn["steps"], clock)} for turn in turns]
+                steps = [line for turn in turns for line in turn["steps"]] if soaked else convert_to_observer_clock(args["steps"], clock)
             else:
                 steps = []
             controller.write_steps(directory / "steps.jsonl", plan["seat"], args["clock"], args["begun"], steps, healing)
@@ -61,12 +61,16 @@ class ActionModule(DocumentedAction):
             if truncated and not soaked:
                 aborted = aborted or f"these recorded files are too large and were truncated: {', '.join(truncated)}"
             try:
-                judged = _soak(planned, directory, turns, truncated) if soaked else _drill(planned, directory, variables)
+                judged = (
+                    _evaluate_recorded_soak_test(planned, directory, turns, truncated)
+                    if soaked
+                    else _evaluate_recorded_drill(planned, directory, variables)
+                )
             except (HistoryError, BoundsError) as error:
                 aborted = aborted or str(error)
-            where = controller.about(about, variables, DRILLS_AND_SOAK[plan["drill"]].deployment, judged.get("zero"))
-            report = build(plan, where, judged, judged.get("faults", ()), aborted_because=aborted)
-            file = controller.write(directory, report, controller.logs(directory))
+            where = controller.build_report_metadata(about, variables, DRILLS_AND_SOAK[plan["drill"]].deployment, judged.get("zero"))
+            report = build_report(plan, where, judged, judged.get("faults", ()), aborted_because=aborted)
+            file = controller.write_report_files(directory, report, controller.read_daemon_logs(directory))
         except OSError as error:
             raise AnsibleActionFail(f"drill_reports is not writable: {error}") from error
         self._print_report(report, file)
@@ -74,7 +78,7 @@ class ActionModule(DocumentedAction):
         return {"result": asdict(summaries.Result(report["drill"], report["verdict"], why, str(file)))}
 
     def _print_report(self, report: Mapping[str, Any], file: Path) -> None:
-        shown, _newline, last = report_text.render(report).rpartition("\n")
+        shown, _newline, last = report_text.render_text_report(report).rpartition("\n")
         self._display.display(f"\n{shown}")
         for line in soak.violation_lines(report) if "seed" in report["plan"] else ():
             self._display.display(line, color=constants.COLOR_ERROR if line.startswith("VIOLATION") else constants.COLOR_WARN)
@@ -83,20 +87,24 @@ class ActionModule(DocumentedAction):
         self._display.display(f"{again}Report: {file.parent / 'report.html'}\n")
 
 
-def _drill(planned: Mapping[str, Any], directory: Path, variables: Mapping[str, Any]) -> dict[str, Any]:
+def _evaluate_recorded_drill(planned: Mapping[str, Any], directory: Path, variables: Mapping[str, Any]) -> dict[str, Any]:
     """Return a drill's checks and measurements. Raises HistoryError or BoundsError."""
     plan, kind = planned["plan"], str(planned["plan"]["kind"])
     drill = DRILLS[plan["drill"]]
-    recorded = parse(plan, controller.recorded(directory), planned["before"])
-    settings = {**planned["wanted"]["settings"], **recorded_settings(plan, recorded)}
-    known = effective_bounds(bounds(drill, kind, loses_worker=bool(expectations(plan).lost_on)), settings, variables)
-    evaluated: dict[str, Any] = judge(plan, recorded, known, drill.allowed if kind == APACHE else {}).as_dict()
+    recorded = parse_recording(plan, controller.read_recorded_files(directory), planned["before"])
+    settings = {**planned["wanted"]["settings"], **measured_threshold_terms(plan, recorded)}
+    known = effective_thresholds(drill_thresholds(drill, kind, loses_worker=bool(parse_expectations(plan).lost_on)), settings, variables)
+    evaluated: dict[str, Any] = evaluate_drill(plan, recorded, known, drill.allowed if kind == APACHE else {}).as_dict()
     return evaluated
 
 
-def _soak(planned: Mapping[str, Any], directory: Path, turns: list[dict[str, Any]], truncated: list[str]) -> dict[str, Any]:
+def _evaluate_recorded_soak_test(
+    planned: Mapping[str, Any], directory: Path, turns: list[dict[str, Any]], truncated: list[str]
+) -> dict[str, Any]:
     """Return a soak test's checks and measurements. Raises HistoryError."""
     before, plan = planned["before"], planned["plan"]
     exists = Capacity(int(before["workers"]["expected"]), int(before["cores"]), int(before["memory_mb"]))
-    evaluated: dict[str, Any] = soak.judge(plan, controller.stream_recorded(directory), turns, exists, plan["addresses"], truncated)
+    evaluated: dict[str, Any] = soak.evaluate_soak_test(
+        plan, controller.stream_recorded_files(directory), turns, exists, plan["addresses"], truncated
+    )
     return evaluated

@@ -14,21 +14,26 @@ from ansible.errors import AnsibleActionFail
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DEFAULTS, DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import SPARKD
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Request, confirm, decide, planned_actions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import (
+    Request,
+    build_plan,
+    describe_planned_actions,
+    require_confirmation,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import (
     DRILLS_AND_SOAK,
     SOAK,
-    minutes_and_seed,
-    schedule,
-    shape_of,
-    turn_lines,
+    cluster_shape,
+    format_schedule_lines,
+    generate_schedule,
+    parse_minutes_and_seed,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, overrides
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, parse_threshold_overrides
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 #: The valid range of drill_undo_after_s, the seconds after which a timer on the host rolls back a fault. The minimum keeps the timer from
@@ -71,68 +76,68 @@ class ActionModule(DocumentedAction):
         If the `report` argument contains the cluster's status report, also plan the drill and return the plan.
         """
         args, report = args["wanted"], args["report"]
-        number = {"number": args["number"], "of": _integer("drill_runs", args["runs"], 1, 1000)}
-        _integer("drill_undo_after_s", args["undo_after_s"], UNDO_MIN_S, UNDO_MAX_S)
-        if args["many"] and (why := controller.unknown_tags(variables)):
+        number = {"number": args["number"], "of": _parse_integer_in_range("drill_runs", args["runs"], 1, 1000)}
+        _parse_integer_in_range("drill_undo_after_s", args["undo_after_s"], UNDO_MIN_S, UNDO_MAX_S)
+        if args["many"] and (why := controller.unknown_tags_error(variables)):
             raise AnsibleActionFail(f"--tags: {why}")
         stamp = datetime.now(UTC)
         key = f"{args['drill']}-{stamp:%Y%m%dT%H%M%SZ}"
         directory = Path(args["reports"]).resolve() / (key if number["of"] == 1 else f"{key}-{number['number']}")
         try:
-            request = self._request(args, key, number)
-            confirm(request)
-            overrides(DEFAULTS[SPARKD], variables)
-            minutes, seed = minutes_and_seed(args["minutes"], args["seed"]) if request.drill == SOAK.name else (0.0, 0)
+            request = self._build_drill_request(args, key, number)
+            require_confirmation(request)
+            parse_threshold_overrides(DEFAULTS[SPARKD], variables)
+            minutes, seed = parse_minutes_and_seed(args["minutes"], args["seed"]) if request.drill == SOAK.name else (0.0, 0)
         except (Refusal, BoundsError) as refusal:
             if args["drill"] in DRILLS_AND_SOAK:
-                self._write_refusal(args, directory, str(refusal), number, variables)
+                self._write_rejection_report(args, directory, str(refusal), number, variables)
             raise AnsibleActionFail(f"Refused: {refusal}") from None
         if report is None:
             return {"go": False}
-        answers = controller.host_answers(variables, "__drill_healed", "__drill_lab_healed")
+        answers = controller.task_results_by_host(variables, "__drill_healed", "__drill_lab_healed")
         for line in summaries.interrupted_faults(answers):
             self._display.display(f"An earlier drill was interrupted: {line}", color=constants.COLOR_WARN)
         result: dict[str, Any] = {"go": False, "plan": {}, "before": report, "directory": str(directory), "wanted": args}
         try:
-            if left := summaries.unhealed_faults(answers, str(args["about"]["drill_dir"]), lost=False):
+            if left := summaries.failed_rollbacks_by_host(answers, str(args["about"]["drill_dir"]), lost=False):
                 raise Refusal(
                     "an earlier drill's faults cannot be rolled back: " + "; ".join(text for texts in left.values() for text in texts)
                 )
-            decided = decide(request, summaries.without_load(report, args["kept"], request.executor_mb)).as_dict()
+            decided = build_plan(request, summaries.subtract_test_load(report, args["kept"], request.executor_memory_mb)).as_dict()
             if decided["skip"] and not args["many"]:
                 raise Refusal(decided["skip"])
-            result["turns"] = self._turns(args, decided, report, minutes, seed) if request.drill == SOAK.name else []
+            result["turns"] = self._plan_soak_schedule(args, decided, report, minutes, seed) if request.drill == SOAK.name else []
         except Refusal as refusal:
-            file = self._write_refusal(args, directory, str(refusal), number, variables)
+            file = self._write_rejection_report(args, directory, str(refusal), number, variables)
             if args["planned"]:
                 raise AnsibleActionFail(f"Refused: {refusal}") from None
-            self._display.display(one_line(runnable(f"REFUSED: {refusal}")), color=constants.COLOR_ERROR)
+            self._display.display(to_single_line(make_commands_runnable(f"REFUSED: {refusal}")), color=constants.COLOR_ERROR)
             return {**result, "result": asdict(summaries.Result(request.drill, "refused", str(refusal), str(file)))}
         if decided["skip"]:
-            self._display.display(one_line(f"SKIPPED: {decided['skip']}"), color=constants.COLOR_SKIP)
+            self._display.display(to_single_line(f"SKIPPED: {decided['skip']}"), color=constants.COLOR_SKIP)
             return {**result, "result": asdict(summaries.Result(request.drill, summaries.SKIPPED, decided["skip"]))}
         if decided["omitted_shells"] and not decided["arrange"]:
             names = ", ".join(decided["omitted_shells"])
             self._display.display(f"The surviving workers have no capacity for these spark-shells, so the drill omits them: {names}")
         if self._task.check_mode:
-            for line in planned_actions(decided):
-                self._display.display(one_line(f"WOULD: {line}"))
+            for line in describe_planned_actions(decided):
+                self._display.display(to_single_line(f"WOULD: {line}"))
         unjudged = summaries.Result(request.drill, "aborted", "the drill was not evaluated", str(directory))
         return {**result, "go": True, "plan": decided, "result": asdict(unjudged)}
 
-    def _turns(
+    def _plan_soak_schedule(
         self, args: Mapping[str, Any], plan: dict[str, Any], before: Mapping[str, Any], minutes: float, seed: int
     ) -> list[dict[str, Any]]:
         """Return a soak test's fault schedule, and add its title, seed and duration to the plan."""
         plan |= {"title": f"Random faults for {minutes:g} minutes, seed {seed}", "seed": seed, "minutes": minutes}
-        scene = soak.scene(soak.soaked_cluster(plan, before, args), plan["victim"], plan["standbys"], {})
-        turns = schedule(seed, minutes, shape_of(scene), DRILLS)
+        scene = soak.build_scene(soak.cluster_from_plan(plan, before, args), plan["victim"], plan["standbys"], {})
+        turns = generate_schedule(seed, minutes, cluster_shape(scene), DRILLS)
         self._display.display(f"Soak of {minutes:g} minutes, seed {seed}: {len(turns)} faults at most.")
-        for line in turn_lines(turns):
+        for line in format_schedule_lines(turns):
             self._display.display(line)
-        return [turn.plain() for turn in turns]
+        return [turn.as_dict() for turn in turns]
 
-    def _request(self, args: Mapping[str, Any], key: str, number: Mapping[str, int]) -> Request:
+    def _build_drill_request(self, args: Mapping[str, Any], key: str, number: Mapping[str, int]) -> Request:
         about = args["about"]
         return Request(
             drill=args["drill"],
@@ -152,7 +157,7 @@ class ActionModule(DocumentedAction):
             run=dict(number),
         )
 
-    def _write_refusal(
+    def _write_rejection_report(
         self, args: Mapping[str, Any], directory: Path, why: str, number: Mapping[str, int], variables: Mapping[str, Any]
     ) -> Path:
         """Write the report for a refused drill and return its path."""
@@ -161,14 +166,14 @@ class ActionModule(DocumentedAction):
         if self._task.check_mode:
             return directory / "report.json"
         try:
-            about = controller.about(args["about"], variables, drill.deployment)
-            file: Path = controller.write(directory, build(known, about, {}, refused_because=why), {})
+            about = controller.build_report_metadata(args["about"], variables, drill.deployment)
+            file: Path = controller.write_report_files(directory, build_report(known, about, {}, refused_because=why), {})
         except OSError as error:
             raise AnsibleActionFail(f"drill_reports is not writable: {error}") from error
         return file
 
 
-def _integer(name: str, value: Any, least: int, most: int) -> int:
+def _parse_integer_in_range(name: str, value: Any, least: int, most: int) -> int:
     """Parse a variable as an integer. Fail if it is not an integer from `least` to `most`."""
     try:
         number = int(value)

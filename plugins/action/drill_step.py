@@ -20,13 +20,13 @@ from ansible.errors import AnsibleConnectionFailure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import (
     Setting,
     StepError,
-    call,
-    ends_drill,
-    hosts_by_part,
-    resolve,
-    site_command,
-    step_record,
-    why_failed,
+    build_module_call,
+    build_step_record,
+    hosts_by_placeholder,
+    nested_playbook_command,
+    resolve_host_placeholders,
+    should_abort_drill,
+    step_failure_reason,
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
@@ -43,28 +43,35 @@ class ActionModule(DocumentedAction):
         who = {"leader": args["leader"], "standbys": args["standbys"]}
         step, begin = args["step"], time.time()
         try:
-            step = resolve(step, hosts_by_part(args["leader"], args["standbys"], args["seat"]))
-            result = self._do(step, Setting(**args["setting"]), args["inventory"], variables)
-            why = why_failed(step, result)
+            step = resolve_host_placeholders(step, hosts_by_placeholder(args["leader"], args["standbys"], args["seat"]))
+            result = self._execute_step(step, Setting(**args["setting"]), args["inventory"], variables)
+            why = step_failure_reason(step, result)
         except StepError as error:
             result, why = {}, str(error)
         if step["do"] == "look" and not why:
             who = {"leader": result.get("leader") or "", "standbys": result.get("standbys") or []}
-        line = step_record(step, begin, time.time(), result, why)
-        done = {"changed": step["do"] in ("fault", "undo", "run", "site"), "note": line, "who": who, "result": _kept(result)}
+        line = build_step_record(step, begin, time.time(), result, why)
+        done = {
+            "changed": step["do"] in ("fault", "undo", "run", "site"),
+            "note": line,
+            "who": who,
+            "result": _select_result_fields(result),
+        }
         # The drill cannot continue if the target host, or the host that polls the cluster, is unreachable.
-        if ends_drill(step, why) or result.get("unreachable"):
+        if should_abort_drill(step, why) or result.get("unreachable"):
             place = f" on {step['host']}" if step.get("host") else ""
             return {**done, "failed": True, "msg": f"{line['what'] or step['do']}{place}: {why}"}
         return done
 
-    def _do(self, step: Mapping[str, Any], setting: Setting, inventory: str, task_vars: Mapping[str, Any] | None) -> dict[str, Any]:
-        todo = call(step, setting)
+    def _execute_step(
+        self, step: Mapping[str, Any], setting: Setting, inventory: str, task_vars: Mapping[str, Any] | None
+    ) -> dict[str, Any]:
+        todo = build_module_call(step, setting)
         if todo is None:
             if step["do"] == "pause":
                 time.sleep(float(step["seconds"]))
                 return {}
-            return self._site(inventory, step["inventory"])
+            return self._run_site_playbook(inventory, step["inventory"])
         try:
             answer: dict[str, Any] = self._execute_module(module_name=todo.module, module_args=dict(todo.arguments), task_vars=task_vars)
         except AnsibleConnectionFailure as error:
@@ -72,13 +79,13 @@ class ActionModule(DocumentedAction):
             return {"unreachable": True, "msg": str(error)}
         return answer
 
-    def _site(self, inventory: str, name: str) -> dict[str, Any]:
+    def _run_site_playbook(self, inventory: str, name: str) -> dict[str, Any]:
         """Run site.yml with another inventory from the current inventory's directory."""
         beside = (Path(inventory) / name).resolve()
         if not beside.exists():
             raise StepError(f"{beside} does not exist")
         program = str(Path(sys.executable).parent / "ansible-playbook")
-        command = site_command(program, str(PROJECT / "site.yml"), str(beside), context.CLIARGS)
+        command = nested_playbook_command(program, str(PROJECT / "site.yml"), str(beside), context.CLIARGS)
         # Allow site.yml to restart daemons while applications run. The applications at risk are the drill's own test applications.
         command += ["--extra-vars", "accept_application_loss=true"]
         # The nested ansible-playbook must use the same ansible.cfg as this run. It also inherits the working directory, because the
@@ -98,7 +105,7 @@ class ActionModule(DocumentedAction):
         return {}
 
 
-def _kept(result: Mapping[str, Any]) -> dict[str, Any]:
+def _select_result_fields(result: Mapping[str, Any]) -> dict[str, Any]:
     """Return the fields of a module result that later tasks use."""
     names = ("reached", "waited_s", "missing", "leader", "standbys", "monotonic", "wall", "healed", "failed", "rc", "at", "pid")
     return {name: result[name] for name in names if name in result}

@@ -8,6 +8,6 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action im
 class ActionModule(HostAction):
     """See the documentation of the host_files module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Run the module."""
-        self.result.update(self.module("spark_ha.standalone.host_files", self._task.args))
+        self.result.update(self.run_module("spark_ha.standalone.host_files", self._task.args))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import CACHE_VALID_S, Provisioner
 
@@ -10,9 +10,9 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision impo
 class ActionModule(HostAction):
     """See the documentation of the host_packages module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Install or upgrade the packages."""
-        arguments = documented_arguments(self, cache_valid_time={"default": CACHE_VALID_S})
+        arguments = validate_task_arguments(self, cache_valid_time={"default": CACHE_VALID_S})
         host = Provisioner(self, self.task_vars, self.result, self._task.check_mode)
         host.install_packages(arguments["name"], arguments["cache_valid_time"])
         if arguments["upgrade"]:

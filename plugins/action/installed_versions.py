@@ -11,15 +11,15 @@ MODULE = "spark_ha.standalone.installed_versions"
 class ActionModule(HostAction):
     """See the documentation of the installed_versions module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Run the module. Other hosts' variables are read only if this host has a version to remove."""
         arguments = dict(self._task.args)
         if arguments.pop("shared", False):
-            result = self.module(MODULE, {**arguments, "dry_run": True})
+            result = self.run_module(MODULE, {**arguments, "dry_run": True})
             if not result["removed"]:
                 self.result.update(result)
                 return
             hostvars, own = self.task_vars["hostvars"], self.task_vars["inventory_hostname"]
             others = {host: host_facts(hostvars[host]) for host in self.task_vars["ansible_play_hosts"] if host != own}
             arguments["elsewhere"] = {host: list(facts["spark_users"]) if facts else [] for host, facts in others.items()}
-        self.result.update(self.module(MODULE, arguments))
+        self.result.update(self.run_module(MODULE, arguments))

@@ -12,32 +12,36 @@ ABSENT = {"state": "absent"}
 class ActionModule(HostAction):
     """See the documentation of the job_launcher module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Query the host once, and change only what differs."""
         variables, unit = self.variables, launcher.SOCKET_UNIT
         wanted, user, group = bool(variables["cluster_has_launcher"]), str(variables["spark_user"]), str(variables["spark_jobs_group"])
-        state = launcher.parse(self.query(launcher.query(group))[1])
+        state = launcher.parse_state(self.run_read_only_command(launcher.state_query(group))[1])
         if wanted and state.members is None:
-            self.module("ansible.builtin.group", {"name": group, "system": True})
-        if command := launcher.membership(state, user, group, wanted and not variables["spark_separate_users"]):
-            self._run(*command)
+            self.run_module("ansible.builtin.group", {"name": group, "system": True})
+        if command := launcher.group_membership_command(state, user, group, wanted and not variables["spark_separate_users"]):
+            self._run_unless_check_mode(*command)
         if not wanted and (state.enabled or state.active):
-            self._run("systemctl", "disable", "--now", unit)
-        self.put_files(
+            self._run_unless_check_mode("systemctl", "disable", "--now", unit)
+        self.ensure_host_files(
             [
                 {"path": f"{UNIT_DIRECTORY}/{name}"}
-                | ({"content": self.render(f"systemd/{name}.j2", socket=launcher.SOCKET, script=launcher.SCRIPT)} if exists else ABSENT)
-                for name, exists in launcher.unit_files(state, wanted).items()
+                | (
+                    {"content": self.render_template(f"systemd/{name}.j2", socket=launcher.SOCKET, script=launcher.SCRIPT)}
+                    if exists
+                    else ABSENT
+                )
+                for name, exists in launcher.desired_unit_files(state, wanted).items()
             ]
         )
         if self.result["paths"]:
-            self._run("systemctl", "daemon-reload")
+            self._run_unless_check_mode("systemctl", "daemon-reload")
         if wanted and not state.enabled:
-            self._run("systemctl", "enable", unit)
+            self._run_unless_check_mode("systemctl", "enable", unit)
         if wanted and (not state.active or f"{UNIT_DIRECTORY}/{unit}" in self.result["paths"]):
-            self._run("systemctl", "restart", unit)  # Running jobs keep their connections.
+            self._run_unless_check_mode("systemctl", "restart", unit)  # Running jobs keep their connections.
 
-    def _run(self, *argv: str) -> None:
+    def _run_unless_check_mode(self, *argv: str) -> None:
         self.result["changed"] = True
         if not self._task.check_mode:
-            self.module("ansible.builtin.command", {"argv": list(argv)})
+            self.run_module("ansible.builtin.command", {"argv": list(argv)})

@@ -6,35 +6,35 @@ import posixpath
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import timers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import HEARTBEAT_TIMER, Timer, timers_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import HEARTBEAT_TIMER, Timer, host_timers
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 
 class ActionModule(HostAction):
     """See the documentation of the master_timers module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Query the host once, and change only what differs."""
-        wanted = timers_of(self.variables["group_names"], self.variables.get)
-        state = timers.parse(self.query(timers.query(UNIT_DIRECTORY, self.variables["cluster_backup_dir"]))[1])
+        wanted = host_timers(self.variables["group_names"], self.variables.get)
+        state = timers.parse_state(self.run_read_only_command(timers.state_query(UNIT_DIRECTORY, self.variables["cluster_backup_dir"]))[1])
         if not wanted and not state.installed:
             return
         obsolete = timers.obsolete_units(state, wanted)
         if obsolete:
-            self._systemctl(["disable", "--now", *obsolete])
+            self._run_systemctl(["disable", "--now", *obsolete])
         removed = [{"path": f"{UNIT_DIRECTORY}/{unit}", "state": "absent"} for unit in obsolete]
         # In this order, an interrupted run never leaves the URL on a host without units.
-        self.put_files([*self._unit_files(wanted), *self._url_files(wanted), *removed])
+        self.ensure_host_files([*self._unit_file_entries(wanted), *self._heartbeat_url_file_entries(wanted), *removed])
         if self.result["paths"]:
-            self._systemctl(["daemon-reload"])
+            self._run_systemctl(["daemon-reload"])
         for command in timers.start_commands(state, wanted):
-            self._systemctl(command)
+            self._run_systemctl(command)
 
-    def _unit_files(self, wanted: list[Timer]) -> list[dict[str, str]]:
-        units = [unit for timer in wanted for unit in timer.units]
-        return [{"path": f"{UNIT_DIRECTORY}/{unit}", "content": self.render(f"systemd/{unit}.j2")} for unit in units]
+    def _unit_file_entries(self, wanted: list[Timer]) -> list[dict[str, str]]:
+        units = [unit for timer in wanted for unit in timer.timer_and_service_units]
+        return [{"path": f"{UNIT_DIRECTORY}/{unit}", "content": self.render_template(f"systemd/{unit}.j2")} for unit in units]
 
-    def _url_files(self, wanted: list[Timer]) -> list[dict[str, str]]:
+    def _heartbeat_url_file_entries(self, wanted: list[Timer]) -> list[dict[str, str]]:
         path = self.variables["cluster_heartbeat_url_file"]
         directory = posixpath.dirname(path)
         if HEARTBEAT_TIMER not in wanted:
@@ -49,7 +49,7 @@ class ActionModule(HostAction):
             {"path": f"{directory}/schedules", **schedules_file},
         ]
 
-    def _systemctl(self, command: timers.Command) -> None:
+    def _run_systemctl(self, command: timers.Command) -> None:
         self.result["changed"] = True
         if not self._task.check_mode:
-            self.module("ansible.builtin.command", {"argv": ["systemctl", *command]})
+            self.run_module("ansible.builtin.command", {"argv": ["systemctl", *command]})

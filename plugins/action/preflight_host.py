@@ -19,13 +19,13 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.reachability import is_plain_worker
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import probe_arguments, requirements_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.reachability import is_worker_only_host
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements, probe_arguments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import SystemSurvey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import inventory_result
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import condense_ssh_output
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import inventory_validation_result
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import DISCOVERED, Provisioner
 
 
@@ -43,7 +43,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         required = None
         if options.pop("from_inventory", False):
             host = self._task.delegate_to or variables["inventory_hostname"]
-            required = requirements_of(inventory_result(variables), host)
+            required = host_requirements(inventory_validation_result(variables), host)
             arguments = probe_arguments(required)
             if required:
                 arguments["layout"] = {**required["layout"], "host": host}
@@ -51,26 +51,26 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             arguments = cast(ProbeArguments, options)
         try:
             if not required:
-                result |= self._connect() if connect_only else self._measure(arguments, variables)
+                result |= self._test_connection() if connect_only else self._run_probe_module(arguments, variables)
             elif security_only:
-                result |= self._measure_for_comparison(required, arguments, variables)
+                result |= self._probe_settings_to_compare(required, arguments, variables)
             else:
-                variables = self._measure_with_python(required, arguments, variables, result)
+                variables = self._ensure_python_and_probe(required, arguments, variables, result)
                 if required["external"] and "facts" in result:
                     result |= self._check_external_ensemble(required, variables)
         except (AnsibleError, ValueError) as error:
-            result |= {"unreached": isinstance(error, AnsibleConnectionFailure), "trouble": _one_line(str(error))}
+            result |= {"unreached": isinstance(error, AnsibleConnectionFailure), "trouble": _shorten_to_one_line(str(error))}
         if self._task.delegate_to:
             result.pop("ansible_facts", None)  # Ansible would assign these facts to the original host.
-        elif result.get("unreached") and is_plain_worker(variables["group_names"]):
+        elif result.get("unreached") and is_worker_only_host(variables["group_names"]):
             return {"changed": False, "unreachable": True, "dropped": True, "msg": result["trouble"]}
         return result
 
-    def _connect(self) -> HostResult:
+    def _test_connection(self) -> HostResult:
         self._low_level_execute_command("true", sudoable=False)
         return {}
 
-    def _measure_for_comparison(self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
+    def _probe_settings_to_compare(self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
         """Return what other hosts must match, from a host that this run does not deploy."""
         compared = ProbeArguments(
             security=arguments["security"],
@@ -79,14 +79,14 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             java_home=arguments["java_home"],
             units=arguments["units"],
         )
-        result = self._measure(compared, variables)
+        result = self._run_probe_module(compared, variables)
         if "facts" in result:
             host = Provisioner(self, variables, cast(dict[str, Any], result), check_mode=True, reuse=False)
             host.pythons = [required["spark_python"]]
-            result["survey"] = cast(SystemSurvey, host.survey)
+            result["survey"] = cast(SystemSurvey, host.host_survey)
         return result
 
-    def _measure_with_python(
+    def _ensure_python_and_probe(
         self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any], result: HostResult
     ) -> dict[str, Any]:
         """Inspect the host with a shell script, install Python if necessary, and run the module.
@@ -97,27 +97,27 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         check_mode, wanted = bool(variables.get("ansible_check_mode")), required["runtimes"]
         host = Provisioner(self, variables, cast(dict[str, Any], result), check_mode, reuse=False)
         host.pythons, host.labelled = [required["spark_python"]], list(required["labelled"].values())
-        interpreter = host.interpreter()
-        result["survey"] = cast(SystemSurvey, host.survey)
+        interpreter = host.configured_interpreter()
+        result["survey"] = cast(SystemSurvey, host.host_survey)
         result["interpreter"] = interpreter
         errors = [item.variable for item in system.check_host("", required, result["survey"], interpreter) if not item.warning]
-        python = host.plan("python", wanted).found
+        python = host.plan_runtime("python", wanted).found
         if "ansible_python_interpreter" in errors or (errors and not python):
             return variables
         if not python:
             try:
-                if host.survey["uid"] != "0":
+                if host.host_survey["uid"] != "0":
                     raise ValueError("Installing Python requires root privileges. Allow ansible_user to use sudo.")
-                python = host.provide("python", wanted)
+                python = host.find_or_install_runtime("python", wanted)
             except ValueError as error:
                 result["python_failed"] = True
                 result["trouble"] = str(error)
                 return variables
-            result["survey"] = cast(SystemSurvey, host.survey)
+            result["survey"] = cast(SystemSurvey, host.host_survey)
             result["python_pending"] = check_mode
             if check_mode:
                 return variables
-        facts = {DISCOVERED: python, "spark_ha_python": python, "spark_ha_java_home": host.plan("java", wanted).expected}
+        facts = {DISCOVERED: python, "spark_ha_python": python, "spark_ha_java_home": host.plan_runtime("java", wanted).expected_path}
         variables = {**variables, "ansible_facts": {**variables.get("ansible_facts", {}), **facts}}
         # PYTHON_LINK is a symlink to the selected Python, and it is created only after the preflight checks have passed.
         # Until then, replace PYTHON_LINK with the path of the Python itself.
@@ -125,13 +125,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             variables["ansible_python_interpreter"] = python
         if arguments["sparkd_python"] == PYTHON_LINK:
             arguments = {**arguments, "sparkd_python": python}
-        result |= self._measure({**arguments, "storage": system.with_link_target(arguments["storage"], python)}, variables)
+        result |= self._run_probe_module({**arguments, "storage": system.add_python_link_target(arguments["storage"], python)}, variables)
         if "facts" in result:
-            result["facts"]["storage"] = system.as_linked(result["facts"]["storage"], python)
+            result["facts"]["storage"] = system.simulate_python_link(result["facts"]["storage"], python)
         result["ansible_facts"] = {**result.get("ansible_facts", {}), **facts}
         return variables
 
-    def _measure(self, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
+    def _run_probe_module(self, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
         before = time.time()
         response = self._execute_module(module_name="preflight_host", module_args=arguments, task_vars=variables)
         if "facts" in response:
@@ -140,7 +140,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         message = str(response.get("msg") or output or "the module returned no result")
         return {
             "unreached": bool(response.get("unreachable")),
-            "trouble": _one_line(message if output in message else f"{message} {output}"),
+            "trouble": _shorten_to_one_line(message if output in message else f"{message} {output}"),
         }
 
     def _check_external_ensemble(self, required: Requirements, variables: dict[str, Any]) -> HostResult:
@@ -149,7 +149,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return {"external_error": str(response.get("msg")).removeprefix("zookeeper_external: ")} if response.get("failed") else {}
 
 
-def _one_line(text: str) -> str:
+def _shorten_to_one_line(text: str) -> str:
     """Return a message as one line of at most 400 characters."""
-    line: str = in_one_line(text)
+    line: str = condense_ssh_output(text)
     return line if len(line) <= 400 else f"{line[:397]}..."

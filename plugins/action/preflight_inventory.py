@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import InventoryResult
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import controller
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.inventory_reader import InventoryReader
 
@@ -38,38 +38,41 @@ class ActionModule(DocumentedAction):
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Validate the inventory. Fail with a list of all problems, or return the requirements to check on each host."""
         reader = InventoryReader(self._loader, variables)
-        inventory = reader.read(
+        inventory = reader.read_inventory(
             hosts_with_facts=set(variables["ansible_play_hosts"]) if args["facts"] else set(),
             other_groups=option_values.as_list(args["other_groups"]) or [],
             other_variables=option_values.as_list(args["other_variables"]) or [],
         )
         problems = [
-            *controller.check(inventory),
+            *controller.find_controller_problems(inventory),
             *reader.quoting_problems(),
-            *preflight_rules.check(inventory),
-            *_missing_bundles(inventory, self._loader.get_basedir()),
-            *_files(variables),
+            *preflight_rules.run_inventory_checks(inventory),
+            *_missing_bundle_problems(inventory, self._loader.get_basedir()),
+            *_files_directory_warnings(variables),
             *tags.skipped_tag_problems(
                 inventory, variables["ansible_play_hosts"], variables["ansible_run_tags"], variables["ansible_skip_tags"]
             ),
         ]
-        found = [preflight_model.masked(item, reader.secrets) for item in problems]
+        found = [preflight_model.mask_secrets(item, reader.secrets) for item in problems]
         for item in found:
             if item.warning:
                 subject = f"{item.variable}: {item.value}" if item.value else item.variable
-                display.warning(runnable(f"{subject}. {item.problem} Fix: {item.fix}"))
+                display.warning(make_commands_runnable(f"{subject}. {item.problem} Fix: {item.fix}"))
         errors = [item for item in found if not item.warning]
         if errors:
-            return {"failed": True, "msg": runnable(preflight_model.report(errors, inventory.hosts, "in the inventory"))}
-        planned = requirements.plan(inventory)
+            return {
+                "failed": True,
+                "msg": make_commands_runnable(preflight_model.format_problems(errors, inventory.host_names, "in the inventory")),
+            }
+        planned = requirements.build_cluster_requirements(inventory)
         needs_sizes = any(profile["auto_size"] for profile in planned["profiles"])
         result: InventoryResult = {**planned, "lines": inventory.lines, "needs_facts": reader.needs_facts, "needs_sizes": needs_sizes}
         return dict(result)
 
 
-def _missing_bundles(inventory: preflight_model.Inventory, playbook_dir: str) -> Iterator[preflight_model.Problem]:
+def _missing_bundle_problems(inventory: preflight_model.Inventory, playbook_dir: str) -> Iterator[preflight_model.Problem]:
     """Find values of cluster_bundle that are not a bundle's directory on the controller."""
-    for value, hosts in inventory.by_value("cluster_bundle", inventory.cluster_hosts()):
+    for value, hosts in inventory.group_hosts_by_value("cluster_bundle", inventory.cluster_hosts()):
         manifest = Path(os.path.expanduser(str(value)), MANIFEST)  # noqa: PTH111 - Path.expanduser fails for an unknown user
         # Actions resolve a relative path in the working directory, and modules resolve it in the playbook's directory.
         if value and not any(os.access(path, os.R_OK) for path in (manifest, playbook_dir / manifest)):
@@ -78,7 +81,7 @@ def _missing_bundles(inventory: preflight_model.Inventory, playbook_dir: str) ->
             yield preflight_model.Problem(hosts, "cluster_bundle", str(value), problem, fix)
 
 
-def _files(variables: Mapping[str, Any]) -> Iterator[preflight_model.Problem]:
+def _files_directory_warnings(variables: Mapping[str, Any]) -> Iterator[preflight_model.Problem]:
     """Find directories named files that Ansible parses as part of the inventory."""
     if not any(re.search(pattern, "files") for pattern in constants.INVENTORY_IGNORE_PATTERNS):
         for path in filter(os.path.isdir, (f"{source}/files" for source in variables.get("ansible_inventory_sources", ()))):

@@ -8,9 +8,9 @@ from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications as preflight_applications
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_probes
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import probe_results_by_host
 
 display = Display()
 
@@ -23,11 +23,14 @@ class ActionModule(DocumentedAction):
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Return a failure that names the affected applications, if there are any."""
         result: dict[str, Any] = {}
-        probes = {host: probe for host, probe in host_probes(variables).items() if "facts" in probe}
+        probes = {host: probe for host, probe in probe_results_by_host(variables).items() if "facts" in probe}
         reasons = {host: worker["reason"] for host, worker in args["workers"].items() if worker.get("needs_restart")}
-        for item in preflight_applications.judge_restarts(reasons, probes, args["accept_application_loss"]):
+        for item in preflight_applications.check_worker_restart_impact(reasons, probes, args["accept_application_loss"]):
             if item.warning:
-                display.warning(runnable(f"{item.problem} Fix: {item.fix}"))
+                display.warning(make_commands_runnable(f"{item.problem} Fix: {item.fix}"))
             else:
-                result |= {"failed": True, "msg": runnable(preflight_model.report([item], list(probes), "on the hosts"))}
+                result |= {
+                    "failed": True,
+                    "msg": make_commands_runnable(preflight_model.format_problems([item], list(probes), "on the hosts")),
+                }
         return result

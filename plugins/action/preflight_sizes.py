@@ -11,16 +11,16 @@ from ansible.utils.display import Display
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import SizesResult
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest, ClusterPlan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
-    excluded_masters,
-    host_probes,
+    excluded_master_facts,
     inventory_result_with_facts,
-    probed_masters,
+    probe_results_by_host,
+    probed_master_facts,
 )
 
 
@@ -32,13 +32,15 @@ class ActionModule(DocumentedAction):
     def execute(self, _args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Return the sizes. The offers are one JSON text, because Ansible would copy a mapping for each task and host."""
         planned = inventory_result_with_facts(variables)
-        facts = measured_facts(host_probes(variables))
-        workers = {host: _size_request(planned, host) for host in variables["groups"].get("spark_workers", ())}
+        facts = measured_facts(probe_results_by_host(variables))
+        workers = {host: _auto_size_request(planned, host) for host in variables["groups"].get("spark_workers", ())}
         hardware = {host: Capacity(facts[host]["usable_cores"], facts[host]["memory_mb"]) for host in workers if host in facts}
-        explicit = _size_request(planned, variables["groups"]["spark_masters"][0])["properties"]
+        explicit = _auto_size_request(planned, variables["groups"]["spark_masters"][0])["properties"]
         is_complete = facts.keys() >= planned["hosts"].keys()
         try:
-            sizes = auto_size.compute(workers, hardware, explicit, None if is_complete else _deployed_record(variables, facts))
+            sizes = auto_size.compute_sizes(
+                workers, hardware, explicit, None if is_complete else _deployed_capacity_record(variables, facts)
+            )
         except ValueError as error:
             return {"failed": True, "msg": str(error)}
         Display().display("\n  ".join(["Sizes (spark_auto_size):", *sizes.report]))
@@ -47,14 +49,14 @@ class ActionModule(DocumentedAction):
         return dict(SizesResult(offers=json.dumps(sizes.offers), properties=sizes.properties, record=sizes.record))
 
 
-def _size_request(planned: ClusterPlan, host: str) -> AutoSizeRequest:
+def _auto_size_request(planned: ClusterPlan, host: str) -> AutoSizeRequest:
     # The inventory rules have verified that spark_auto_size is true on all Spark hosts.
-    return cast(AutoSizeRequest, requirements_of(planned, host)["auto_size"])
+    return cast(AutoSizeRequest, host_requirements(planned, host)["auto_size"])
 
 
-def _deployed_record(variables: Mapping[str, Any], facts: FactsByHost) -> str | None:
+def _deployed_capacity_record(variables: Mapping[str, Any], facts: FactsByHost) -> str | None:
     """Return the masters' record of the capacities, "" if they have none, or None for a new cluster. Raises ValueError."""
-    known = {**excluded_masters(variables), **probed_masters(variables), **facts}
+    known = {**excluded_master_facts(variables), **probed_master_facts(variables), **facts}
     layouts = [known[host]["layout"] for host in variables["groups"]["spark_masters"] if host in known]
     if not any(measured["layout"]["has_spark"] for measured in known.values()):
         return None

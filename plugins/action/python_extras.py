@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import LINK, RETIRED, VARIABLE, ExtraPython
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import PREFIX, Probe
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 
@@ -25,14 +25,14 @@ import ctypes, ssl, venv, zlib
 class ActionModule(HostAction):
     """See the documentation of the python_extras module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Run the requested step."""
         self.root = self.variables["cluster_packages_dir"]
         self.host = Provisioner(self, self.task_vars, self.result, self._task.check_mode)
-        methods = {"install": self._install, "prune": self._prune}
-        methods[documented_arguments(self)["step"]]()
+        methods = {"install": self._install_extra_pythons, "prune": self._prune_extra_pythons}
+        methods[validate_task_arguments(self)["step"]]()
 
-    def _install(self) -> None:
+    def _install_extra_pythons(self) -> None:
         probe = self.task_vars["__spark_environments"]
         machine = probe["target"].partition("-")[2]
         if machine not in MACHINES:
@@ -40,11 +40,11 @@ class ActionModule(HostAction):
                 f"{VARIABLE} needs a host with Python on {' or '.join(MACHINES)}, but spark_python is {probe['target'] or 'missing'}. "
                 f"Correct spark_python, or remove {VARIABLE}."
             )
-        extras = python_extras.parse(self.variables[VARIABLE])
+        extras = python_extras.parse_entries(self.variables[VARIABLE])
         for extra in extras:
             self._install_version(extra, probe, machine)
         if self.result["changed"]:
-            probe = self.module("spark_ha.standalone.python_environments", {"root": self.root})
+            probe = self.run_module("spark_ha.standalone.python_environments", {"root": self.root})
         self.result["extras"] = {}
         for extra in extras:
             # Check mode has not installed a new version, but the next tasks must still plan its packages.
@@ -57,17 +57,17 @@ class ActionModule(HostAction):
         if probe["target"] == f"{extra.version}-{machine}":
             python = probe["executable"]
         else:
-            python = self._provide_interpreter(extra, installation, machine)
+            python = self._ensure_interpreter_unpacked(extra, installation, machine)
         if installation.get("link") != python:
             self.result["changed"] = True
             if not self._task.check_mode:
-                code, output = self.host.run(runtimes.link_command(python, f"{root}/{LINK}"))
+                code, output = self.host.run_shell_command(runtimes.replace_symlink_command(python, f"{root}/{LINK}"))
                 if code:
                     raise ValueError(f"Could not create the link {root}/{LINK}: {output.strip()}. Make {root} writable for root.")
         if installation.get("retired"):
-            self._remove(f"{root}/{RETIRED}")
+            self._remove_path(f"{root}/{RETIRED}")
 
-    def _provide_interpreter(self, extra: ExtraPython, installation: Probe, machine: str) -> str:
+    def _ensure_interpreter_unpacked(self, extra: ExtraPython, installation: Probe, machine: str) -> str:
         """Unpack and check a version's archive unless it is in use already, and return the interpreter's path."""
         name = extra.directory_name(machine)
         directory = f"{self.root}/{extra.version}/{name}"
@@ -81,56 +81,58 @@ class ActionModule(HostAction):
                 return python
             try:
                 if must_unpack:
-                    self._unpack(extra, machine, directory)
-                self._validate(extra.version, directory)
+                    self._fetch_and_unpack_archive(extra, machine, directory)
+                self._validate_interpreter(extra.version, directory)
             except ValueError as error:
                 raise ValueError(
                     f"{VARIABLE}: the archive of Python {extra.version} cannot be used: {error}. To use another source, set the entry's "
                     f"keys archive and checksum to a tar archive of Python {extra.version} for Linux on {machine}. "
                     "See docs/software-sources.md."
                 ) from None
-            self.host.compile_library(directory, extra.version, force=not must_unpack)
-            self._run_checked(runtimes.sync_command(directory), f"flush {directory} to disk")
-        self.host.repair_python(python, install_missing=True)
+            self.host.compile_standard_library(directory, extra.version, force=not must_unpack)
+            self._run_command_or_fail(runtimes.flush_to_disk_command(directory), f"flush {directory} to disk")
+        self.host.repair_python_data_paths(python, install_missing=True)
         return python
 
-    def _unpack(self, extra: ExtraPython, machine: str, directory: str) -> None:
+    def _fetch_and_unpack_archive(self, extra: ExtraPython, machine: str, directory: str) -> None:
         # The archives of different versions may have the same file name.
         cache = Path(self.variables["cluster_cache_dir"], extra.directory_name(machine))
         bundle = self.variables["cluster_bundle"] or ""
-        archive, sha256 = self.host.fetch_archive(extra.sources(machine), extra.checksum_for(machine), cache, bundle)
+        archive, sha256 = self.host.fetch_archive(extra.archive_sources(machine), extra.archive_checksum(machine), cache, bundle)
         error = self.host.unpack_archive(archive, sha256, directory, "python3")
         if error:
             raise ValueError(error)
 
-    def _validate(self, version: str, directory: str) -> None:
-        code, output = self.host.run(shlex.join([f"{directory}/bin/python3", "-I", "-B", "-c", _VALIDATE, version]))
+    def _validate_interpreter(self, version: str, directory: str) -> None:
+        code, output = self.host.run_shell_command(shlex.join([f"{directory}/bin/python3", "-I", "-B", "-c", _VALIDATE, version]))
         if code:
             raise ValueError(output.strip().rpartition("\n")[2] or "its program does not run on this host")
 
-    def _prune(self) -> None:
+    def _prune_extra_pythons(self) -> None:
         selection = self.task_vars["__spark_environments_kept"]
-        listed = python_extras.versions(self.variables[VARIABLE])
+        listed = python_extras.listed_versions(self.variables[VARIABLE])
         for version, installation in self.task_vars["__spark_environment_users"]["extras"].items():
             root = f"{self.root}/{version}"
             if version in listed:
                 environments = {"root": root, "prefix": PREFIX, "wanted": selection["keep"], "keep": 0, "variable": "spark_python_packages"}
-                self.module("spark_ha.standalone.installed_versions", environments)
+                self.run_module("spark_ha.standalone.installed_versions", environments)
                 for name in installation["unused_interpreters"]:
-                    self._remove(f"{root}/{name}")
+                    self._remove_path(f"{root}/{name}")
             elif version in selection["retired"]:
-                self.put_files([{"path": f"{root}/{RETIRED}", "content": json.dumps(selection["retired"][version]), "mode": "0644"}])
+                self.ensure_host_files(
+                    [{"path": f"{root}/{RETIRED}", "content": json.dumps(selection["retired"][version]), "mode": "0644"}]
+                )
             else:
-                self._remove(root)
+                self._remove_path(root)
 
-    def _remove(self, path: str) -> None:
+    def _remove_path(self, path: str) -> None:
         self.result["changed"] = True
         if self._task.diff:
             self.result.setdefault("diff", []).append({"prepared": f"remove {path}\n"})
         if not self._task.check_mode:
-            self._run_checked(runtimes.discard_command(path), f"remove {path}")
+            self._run_command_or_fail(runtimes.atomic_remove_command(path), f"remove {path}")
 
-    def _run_checked(self, command: str, purpose: str) -> None:
-        code, output = self.host.run(command)
+    def _run_command_or_fail(self, command: str, purpose: str) -> None:
+        code, output = self.host.run_shell_command(command)
         if code:
             raise ValueError(f"{VARIABLE}: could not {purpose}: {output.strip()}. Check the host's disk, and run site.yml again.")

@@ -9,9 +9,9 @@ from ansible.utils.display import Display
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     fetch_into_cache,
-    file_name,
-    public_url,
-    sealed,
+    read_valid_cache_record,
+    strip_url_secrets,
+    url_file_name,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala import Scala
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
@@ -20,28 +20,33 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action im
 class ActionModule(HostAction):
     """See the documentation of the scala_install module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Install Scala. The result's key `verified` is true if the installation is unchanged and has already passed its test."""
         scala = Scala(self.variables)
-        if scala.source == "archive":
+        if scala.installation_source == "archive":
             self._install_from_archive(scala)
-        elif scala.source == "distribution":
+        elif scala.installation_source == "distribution":
             self.install_packages(["scala"])
             Display().warning(
                 f"scala_source is distribution. This Spark version needs Scala {self.variables['cluster_scala_line']}, "
                 "and cannot run applications that were compiled with another minor version. Set scala_source to spark to match it."
             )
-        result = self.module("spark_ha.standalone.host_files", {"stat": [scala.stamp], "files": scala.files(self.render)})
-        self.result.update(paths=result["paths"], stamp=scala.stamp, verified=bool(result["existing"]) and not self.result["changed"])
+        result = self.run_module(
+            "spark_ha.standalone.host_files",
+            {"stat": [scala.verification_marker_path], "files": scala.host_file_entries(self.render_template)},
+        )
+        self.result.update(
+            paths=result["paths"], stamp=scala.verification_marker_path, verified=bool(result["existing"]) and not self.result["changed"]
+        )
 
     def _install_from_archive(self, scala: Scala) -> None:
         cache, urls = Path(self.variables["cluster_cache_dir"]).expanduser(), scala.archive_urls()
-        if self._task.check_mode and urls and not sealed(cache / file_name(urls[0])):
-            self.result.update(changed=True, msg=f"would download {public_url(urls[0])}")
+        if self._task.check_mode and urls and not read_valid_cache_record(cache / url_file_name(urls[0])):
+            self.result.update(changed=True, msg=f"would download {strip_url_secrets(urls[0])}")
             return
         try:
             # The cache is locked, so only one of the parallel tasks downloads the archive.
             _, path, sha256 = fetch_into_cache(cache, urls, self.variables["scala_checksum"], bundle=self.variables["cluster_bundle"])
         except OSError as error:
             raise ArtifactError(f"Cannot store Scala's archive in cluster_cache_dir ({cache}): {error}") from error
-        self.install_archive({"name": path.name, "path": str(path), "sha256": sha256}, scala.directory, strip_components=1)
+        self.install_archive({"name": path.name, "path": str(path), "sha256": sha256}, scala.installation_directory, strip_components=1)

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.pages import join_endpoint, split_endpoint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.probes import member
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.probes import member_from_probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 #: Wildcard and loopback addresses. Other hosts cannot connect to these, so the server's cluster_address is used in their place.
@@ -31,7 +31,7 @@ class ActionModule(DocumentedAction):
     """Plan the operation. Run this action once per play, after service_probe has registered __service_state on every host.
 
     The result contains the ordered `steps`, and the step numbers of each host (`steps_by_host`).
-    `interrupts` is true if a step stops a running service. `former` lists the hosts that the inventory no longer assigns to the service.
+    `interrupts_process` is true if a step stops a running service. `former` lists the hosts that the inventory no longer assigns to the service.
     `members` and `zookeeper` are the endpoints that the module service_turn queries before it stops a service.
     `disturbed` is true if this plan or an earlier plan had steps. Earlier probe results are then out of date.
     """
@@ -45,16 +45,16 @@ class ActionModule(DocumentedAction):
         hosts, hostvars = list(variables["ansible_play_batch"]), variables["hostvars"]
         probes = {host: hostvars[host]["__service_state"] for host in hosts}
         states = {host: probe["units"][args["unit"]] for host, probe in probes.items()}
-        members = [member(host, states[host], **probes[host]["assignment"]) for host in hosts]
+        members = [member_from_probe(host, states[host], **probes[host]["assignment"]) for host in hosts]
         # `lost` contains the hosts of this play that have failed or become unreachable, whether in this play or in an earlier play.
         lost = set(variables["ansible_play_hosts_all"]) - set(variables["ansible_play_hosts"])
         request = plan.Request(args["service"], args["operation"], size=len(args["members"]), lost_hosts=lost, **args["request"])
         try:
-            result["batch_size"] = plan.batch_size(request.batch_size, request.size)
-            steps = plan.plan(request, members)
+            result["batch_size"] = plan.parse_batch_size(request.batch_size, request.size)
+            steps = plan.plan_steps(request, members)
         except plan.PlanError as error:
             return {**result, "failed": True, "msg": str(error)}
-        for master, message in plan.driver_losses(request, members, steps):
+        for master, message in plan.driver_loss_errors(request, members, steps):
             if not master.forecast:
                 return {**result, "failed": True, "msg": message}
 
@@ -72,14 +72,14 @@ class ActionModule(DocumentedAction):
             **result,
             "steps": rows,
             "steps_by_host": by_host,
-            "interrupts": any(step.interrupts for step in steps),
+            "interrupts": any(step.interrupts_process for step in steps),
             "accept_driver_loss": request.accept_driver_loss,
             "former": [each.host for each in members if each.former],
             "disturbed": bool(steps) or bool(variables.get("__service_plan", {}).get("disturbed")),
-            **(self._endpoints(args, hostvars, states) if any(step.checked for step in steps) else {}),
+            **(self._safety_check_endpoints(args, hostvars, states) if any(step.checked for step in steps) else {}),
         }
 
-    def _endpoints(self, args: Mapping[str, Any], hostvars: Mapping[str, Any], states: Mapping[str, Any]) -> dict[str, Any]:
+    def _safety_check_endpoints(self, args: Mapping[str, Any], hostvars: Mapping[str, Any], states: Mapping[str, Any]) -> dict[str, Any]:
         """Return the endpoints to query before a service is stopped: those of the service's members and of the ZooKeeper servers.
 
         The endpoints come from the inventory, so hosts that --limit excludes are included.

@@ -11,10 +11,10 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import restart_effect
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import pending
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.watcher import confirm_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import describe_restart_effect
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import describe_pending_steps
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.watcher import confirm_lock_is_held
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -26,13 +26,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         arguments = dict(self._task.args)
         if self._task.check_mode:
             arguments["forecast"] = list((task_vars or {}).get("ansible_facts", {}).get("spark_ha_forecast", []))
-        confirm_lock()
+        confirm_lock_is_held()
         try:
             result.update(self._execute_module(module_name="service_turn", module_args=arguments, task_vars=task_vars))
         except AnsibleConnectionFailure as error:
             result |= {"unreachable": True, "msg": f"The host is unreachable: {str(error).strip()}"}
         if result.get("restarted"):
-            result["msg"] = f"{result['reason']}. {restart_effect(arguments['unit'])}".strip()
+            result["msg"] = f"{result['reason']}. {describe_restart_effect(arguments['unit'])}".strip()
         if result.pop("service_failed", False) and arguments.get("repair"):
             host = (task_vars or {})["inventory_hostname"]
             result["msg"] += (
@@ -42,5 +42,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         number = (task_vars or {}).get("_service_step_number")
         if (result.get("failed") or result.get("unreachable")) and number is not None and self._task.any_errors_fatal:
             titles = [step["title"] for step in (task_vars or {})["__service_plan"]["steps"]]
-            result["msg"] = f"{result.get('msg', '')}\n{runnable(pending(titles, number))}"
+            result["msg"] = f"{result.get('msg', '')}\n{make_commands_runnable(describe_pending_steps(titles, number))}"
         return result

@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction, StepFailedError
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts, verdict_result
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts, preflight_verdict_result
 
 #: sparkd's worker queries systemd as an unprivileged user, which requires dbus.
 PACKAGES = ("sudo", "procps", "dbus")
@@ -19,7 +19,7 @@ PACKAGES = ("sudo", "procps", "dbus")
 class ActionModule(HostAction):
     """See the documentation of the spark_account module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Query the host once, and run the group and user modules only if something differs."""
         user, group = str(self.variables["spark_user"]), str(self.variables["spark_group"])
         account = host_state.Account(user, group, "Apache Spark", str(self.variables["spark_user_home"]), "/bin/bash")
@@ -27,39 +27,39 @@ class ActionModule(HostAction):
         if secure:
             self._validate_secure_settings()
         self.install_packages(PACKAGES)
-        _, output = self.query(host_state.account_query(user, group))
-        steps = host_state.account_steps(output, account, is_ours=None)
+        _, output = self.run_read_only_command(host_state.account_query(user, group))
+        steps = host_state.plan_account_steps(output, account, is_ours=None)
         if "group" in steps:
             if secure:
                 self._reserve_submit_gid()
-            account = replace(account, gid=self._new_id(account_ids.SPARK_GID))
+            account = replace(account, gid=self._choose_account_id(account_ids.SPARK_GID))
         if "create" in steps:
-            account = replace(account, uid=self._new_id(account_ids.SPARK_UID))
+            account = replace(account, uid=self._choose_account_id(account_ids.SPARK_UID))
         if "create" in self.ensure_account(account, output) and not self._task.check_mode:
             # Set the password hash to "*", which disables password logins but still allows ssh keys. Run usermod directly: given "*" as
             # a password, the user module of ansible-core 2.22 would mask every "*" in all later output.
-            self.module("ansible.builtin.command", {"argv": ["usermod", "--password", "*", user]})
+            self.run_module("ansible.builtin.command", {"argv": ["usermod", "--password", "*", user]})
         if secure:
             self._ensure_secure_accounts()
 
     def _reserve_submit_gid(self) -> None:
         """Create the submit group if the cluster's id for it is free, before the host can allocate that id to another new group."""
-        wanted = self._wanted_secure_accounts()
-        _, output = self.query(secure_accounts.query(wanted))
-        if secure_accounts.steps(output, wanted).submit_group:
-            gid = self._new_id(account_ids.SUBMIT_GID)
+        wanted = self._desired_secure_accounts()
+        _, output = self.run_read_only_command(secure_accounts.accounts_query(wanted))
+        if secure_accounts.plan_account_steps(output, wanted).submit_group:
+            gid = self._choose_account_id(account_ids.SUBMIT_GID)
             if gid:
                 self.create_group(wanted.submit_group, gid)
 
-    def _new_id(self, account: account_ids.AccountId) -> int:
+    def _choose_account_id(self, account: account_ids.AccountId) -> int:
         """Return the cluster's id for an account that this host lacks, or 0 if the host must allocate an id."""
         # A user's own playbook may run this role without preflight.
-        verdict = verdict_result(self.task_vars)
+        verdict = preflight_verdict_result(self.task_vars)
         number = int(verdict["account_ids"][account.variable] if verdict else self.variables[account.variable] or account.default)
         if not number:
             return 0
-        _, output = self.query(account_ids.holder_query(account, number))
-        holder = account_ids.holder(output, number)
+        _, output = self.run_read_only_command(account_ids.id_owner_query(account, number))
+        holder = account_ids.parse_id_owner(output, number)
         if not holder:
             return number
         Display().warning(
@@ -78,9 +78,9 @@ class ActionModule(HostAction):
             raise ValueError(" ".join(problems))
         if variables["cluster_is_master"]:
             users = variables["spark_web_users"] or {"admin": {"password": variables["spark_admin_password"] or "generated"}}
-            web_logins.logins(users, spark_security.has_separate_users(variables))
+            web_logins.parse_logins(users, spark_security.has_separate_users(variables))
 
-    def _wanted_secure_accounts(self) -> secure_accounts.Accounts:
+    def _desired_secure_accounts(self) -> secure_accounts.Accounts:
         variables = self.variables
         return secure_accounts.Accounts(
             submit_group=str(variables["spark_submit_group"]),
@@ -93,30 +93,30 @@ class ActionModule(HostAction):
     def _ensure_secure_accounts(self) -> None:
         """Create the masters' user and the submit group, and update the group's members."""
         variables = self.variables
-        wanted = self._wanted_secure_accounts()
-        _, output = self.query(secure_accounts.query(wanted))
-        steps = secure_accounts.steps(output, wanted)
+        wanted = self._desired_secure_accounts()
+        _, output = self.run_read_only_command(secure_accounts.accounts_query(wanted))
+        steps = secure_accounts.plan_account_steps(output, wanted)
         if steps.master_group:
             self.create_group(wanted.master, wanted.master_id)
         if steps.master_user:
             attributes = {"comment": "Apache Spark master", "home": variables["cluster_master_state_dir"], "shell": "/usr/sbin/nologin"}
             identity = {"name": wanted.master, "uid": wanted.master_id, "group": wanted.master}
-            self.module("ansible.builtin.user", {**identity, **attributes, "system": True, "create_home": False})
+            self.run_module("ansible.builtin.user", {**identity, **attributes, "system": True, "create_home": False})
         if steps.submit_group:
-            self.create_group(wanted.submit_group, self._new_id(account_ids.SUBMIT_GID))
-        unlisted = secure_accounts.unlisted(output, wanted, str(variables["spark_master_user"]))
+            self.create_group(wanted.submit_group, self._choose_account_id(account_ids.SUBMIT_GID))
+        unlisted = secure_accounts.find_unlisted_members(output, wanted, str(variables["spark_master_user"]))
         # In this order, an interrupted run leaves no member out of the record.
         kept = ""
         for name in unlisted.deleted:
             try:
-                self._gpasswd("--delete", name, wanted.submit_group)
+                self._change_group_membership("--delete", name, wanted.submit_group)
             except StepFailedError:
                 kept += f"listed:{name}\n"
                 Display().warning(f"gpasswd cannot remove {name} from {wanted.submit_group}. Remove the member in your directory service.")
         if unlisted.record is not None:
-            self.put_files([{"path": secure_accounts.RECORD, "content": unlisted.record + kept}])
+            self.ensure_host_files([{"path": secure_accounts.RECORD, "content": unlisted.record + kept}])
         for name in steps.members:
-            self._gpasswd("--add", name, wanted.submit_group)
+            self._change_group_membership("--add", name, wanted.submit_group)
         if unlisted.other:
             Display().warning(
                 f"spark_submit_users does not list these members of {wanted.submit_group}: {', '.join(unlisted.other)}. "
@@ -127,7 +127,7 @@ class ActionModule(HostAction):
                 f"spark_submit_users: {name} has no account on some hosts, and joins {wanted.submit_group} only on the others."
             )
 
-    def _gpasswd(self, option: str, name: str, group: str) -> None:
+    def _change_group_membership(self, option: str, name: str, group: str) -> None:
         if not self._task.check_mode:
-            self.module("ansible.builtin.command", {"argv": ["gpasswd", option, name, group]})
+            self.run_module("ansible.builtin.command", {"argv": ["gpasswd", option, name, group]})
         self.result["changed"] = True

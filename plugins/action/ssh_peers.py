@@ -7,7 +7,7 @@ from typing import Any
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -17,10 +17,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Return the module's result, and show its notice as a warning."""
         result: dict[str, Any] = super().run(tmp, task_vars)
         result.update(self._execute_module(module_name="ssh_peers", module_args=self._task.args, task_vars=task_vars))
-        if "msg" in result and runnable(result["msg"]) != result["msg"]:
-            result["msg"] = runnable(result["msg"])
+        if "msg" in result and make_commands_runnable(result["msg"]) != result["msg"]:
+            result["msg"] = make_commands_runnable(result["msg"])
             # Remove the stored exception. It still contains the message from before the rewrite, and Ansible would print it.
             result.pop("exception", None)
         if result.get("notice"):
-            Display().warning(runnable(result["notice"]))
+            Display().warning(make_commands_runnable(result["notice"]))
         return result

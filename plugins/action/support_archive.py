@@ -17,13 +17,13 @@ from ansible.parsing.vault import EncryptedString
 from ansible.release import __version__ as ansible_version
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import find_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import __version__
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, lacks_python
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import Masker
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import Sources, leaves
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import Sources, collect_scalar_values
 
 #: The prefixes of the inventory variables whose values can reach a host's configuration or logs.
 PREFIXES = ("spark", "zookeeper_", "certificates_", "java_", "python_", "scala_", "ssh_trust_", "ansible_password", "ansible_become_pass")
@@ -54,16 +54,16 @@ class ActionModule(DocumentedAction):
         if report:
             texts["status.txt"] = render_report(report) + "\n"
         masker = Masker(secrets)
-        files = {name: masker.text(text) for name, text in texts.items()}
+        files = {name: masker.mask_text(text) for name, text in texts.items()}
         if report:
-            files["status.json"] = json.dumps(masker.data(report), indent=2) + "\n"
+            files["status.json"] = json.dumps(masker.mask_json_data(report), indent=2) + "\n"
         if missing:
             self._display.warning(f"The archive has no data from these hosts:\n{files['missing-hosts.txt'].strip()}")
         if self._task.check_mode:
             return {"changed": True, "msg": f"would write {path}"}
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
-            atomic_files.write(path, _archive(files), 0o600)
+            atomic_files.write(path, _build_tar_archive(files), 0o600)
         except OSError as error:
             raise AnsibleActionFail(f"support_file={path} cannot be written: {error.strerror}. Choose another path.") from error
         return {
@@ -74,15 +74,15 @@ class ActionModule(DocumentedAction):
     def _inventory_secrets(self, scope: Mapping[str, Any], templated: Mapping[str, Any], sources: Sources) -> Iterator[str]:
         """Yield the values of a host's variables that are encrypted, or that are secrets because of their names or formats."""
         for name in (name for name in scope if name.startswith(PREFIXES)):
-            found = leaves(name, scope)
+            found = collect_scalar_values(name, scope)
             if not self._loader._vault.secrets and any(isinstance(leaf.value, EncryptedString) for leaf in found):
                 raise AnsibleActionFail(f"{name} is encrypted, so its value cannot be masked. Provide the password with --ask-vault-pass.")
-            yield from sources.secrets(found)
+            yield from sources.decrypt_secret_values(found)
             with contextlib.suppress(AnsibleError):  # The variable may depend on facts or on a role's defaults.
-                yield from secrets_in(name, templated[name])
+                yield from find_secrets(name, templated[name])
 
 
-def _archive(files: Mapping[str, str]) -> bytes:
+def _build_tar_archive(files: Mapping[str, str]) -> bytes:
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w:gz") as archive:
         for name, text in sorted(files.items()):

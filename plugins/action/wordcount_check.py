@@ -9,7 +9,7 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import format_table
-from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import judge, top
+from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import most_frequent_words, validate_spark_result
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 
@@ -27,13 +27,13 @@ class ActionModule(DocumentedAction):
         except (OSError, UnicodeDecodeError) as error:
             raise AnsibleActionFail(f"wordcount_text is {args['text']!r}: {error}; set it to a UTF-8 text file") from error
         result = args["result"]
-        wrong = judge(text, result)
+        wrong = validate_spark_result(text, result)
         hosts = result.get("hosts") or {}
         if len(hosts) < args["hosts_min"]:
             wrong.append(f"tasks ran on {len(hosts)} hosts ({', '.join(hosts)}), {args['hosts_min']} were expected")
         show = self._display.display
         counts = result.get("counts") or {}
-        rows = [(word, str(count)) for word, count in top(counts, args["top"])]
+        rows = [(word, str(count)) for word, count in most_frequent_words(counts, args["top"])]
         show("\n".join(format_table(("WORD", "COUNT"), rows, frozenset({1}))))
         show(
             f"\n{sum(counts.values())} words, {len(counts)} distinct, {result.get('lines')} lines,"

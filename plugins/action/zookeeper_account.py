@@ -9,9 +9,9 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action im
 class ActionModule(HostAction):
     """See the documentation of the zookeeper_account module."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Query the host once, and run the group and user modules only if something differs."""
         user = str(self.variables["zookeeper_user"])
         account = host_state.Account(user, user, "", str(self.variables["zookeeper_data_dir"]), "/usr/sbin/nologin")
         # The systemd unit sets Group=, so an existing user does not need to be added to the group.
-        self.ensure_account(account, self.query(host_state.account_query(user, user))[1], create_home=False, join=False)
+        self.ensure_account(account, self.run_read_only_command(host_state.account_query(user, user))[1], create_home=False, join=False)

@@ -52,22 +52,22 @@ ERROR_FIELDS = ("msg", "stdout", "stderr", "module_stdout", "module_stderr", "ce
 UNHEALTHY = "NOT HEALTHY"
 
 
-def _unless_verbose(method: Callable[..., None]) -> Callable[..., None]:
+def _use_default_when_verbose(method: Callable[..., None]) -> Callable[..., None]:
     """Make an event handler run under the callback's lock. With -v, the default callback handles the event instead."""
 
     @functools.wraps(method)
-    def handle(self: CallbackModule, *args: Any, **options: Any) -> None:
+    def handle_event_under_lock(self: CallbackModule, *args: Any, **options: Any) -> None:
         with self._lock:
             (getattr(DefaultCallback, method.__name__) if self._display.verbosity else method)(self, *args, **options)
 
-    return handle
+    return handle_event_under_lock
 
 
-def _text(value: Any) -> str:
+def _value_to_text(value: Any) -> str:
     return "\n".join(map(str, value)) if isinstance(value, list) else str(value).strip()
 
 
-def _reported_host(result: Any, label: str) -> str:
+def _host_name_to_display(result: Any, label: str) -> str:
     """Return the host that a line names. If a delegated task cannot connect, the unreachable host is the delegate."""
     if label.startswith("unreachable") and result.task.delegate_to:
         return str(result.task.delegate_to)
@@ -102,103 +102,103 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         atexit.register(self._end_task)  # An interrupted run sends no further event.
         super().v2_playbook_on_start(playbook)
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_play_start(self, play: Any) -> None:
         """End the previous phase, and start to measure this one."""
         self._end_phase()
         self._play, self._phase, self._phase_started = play, play.get_name().strip(), time.monotonic()
         self._heading = "" if self._report_only else f"PLAY [{self._phase}]"
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:  # noqa: ARG002 - Ansible's signature
         """Print the results of the previous task, and schedule the progress line of this one."""
         self._start_task(task)
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_handler_task_start(self, task: Any) -> None:
         """Treat a handler as a task."""
         self._start_task(task)
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_on_start(self, host: Any, task: Any) -> None:  # noqa: ARG002 - Ansible's signature
         """Record the host for the progress line."""
         self._running.add(host.get_name())
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_no_hosts_matched(self) -> None:
         """Print "no hosts matched" only for status.yml, which would otherwise print nothing."""
         if self._report_only:
             super().v2_playbook_on_no_hosts_matched()
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_no_hosts_remaining(self) -> None:
         """Print nothing, because the last line reports the failure."""
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_include(self, included_file: Any) -> None:
         """Omit the name of an included file."""
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_retry(self, result: Any) -> None:
         """Omit a retry, because the progress line covers a long wait."""
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_on_skipped(self, result: Any) -> None:
         """Print a skipped task only if display_skipped_hosts is set."""
         self._running.discard(result.host.get_name())
         super().v2_runner_on_skipped(result)
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_on_file_diff(self, result: Any) -> None:
         """Collect the diff of a changed result. A loop sends this event for each item."""
         if result.result.get("changed") and result.result.get("diff") and (diff := self._get_diff(result.result["diff"]).rstrip()):
-            self._add(result, "diff", f"{diff}\n", "")
+            self._queue_output_line(result, "diff", f"{diff}\n", "")
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_item_on_ok(self, result: Any) -> None:
         """Collect the result of a loop item."""
-        self._add_success(result)
+        self._queue_success_message(result)
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_on_ok(self, result: Any) -> None:
         """Collect a successful result, and keep a status report for the end of the run."""
-        if self._finish(result):
-            self._add_success(result)
+        if self._record_task_end_on_host(result):
+            self._queue_success_message(result)
         if result.task.action.endswith("cluster_report") and result.result.get("table_shown"):
             self._report = result.result["report"]
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_item_on_failed(self, result: Any) -> None:
         """Collect the error of a loop item."""
         if result.result.get("unreachable"):
-            self._add_error(result, "unreachable", bool(result.task.ignore_unreachable))
+            self._queue_error_message(result, "unreachable", bool(result.task.ignore_unreachable))
         elif "censored" in result.result and result.task.ignore_unreachable:
             # no_log removes the field "unreachable". Only the event at the end of the loop shows the kind of the failure.
             self._hidden_failures.setdefault(result.host.get_name(), []).append(result)
         else:
-            self._add_error(result, "failed", bool(result.task.ignore_errors))
+            self._queue_error_message(result, "failed", bool(result.task.ignore_errors))
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
         """Collect an error. The verdict of an unhealthy cluster is kept for the end of the run instead."""
         for item in self._hidden_failures.pop(result.host.get_name(), []):
-            self._add_error(item, "failed", ignore_errors)
-        if not self._finish(result):
+            self._queue_error_message(item, "failed", ignore_errors)
+        if not self._record_task_end_on_host(result):
             return
         if result.task.action.endswith("cluster_report") and str(result.result.get("msg")).startswith(UNHEALTHY):
             self._report = {"verdict": result.result["msg"]}
         else:
-            self._add_error(result, "failed", ignore_errors)
+            self._queue_error_message(result, "failed", ignore_errors)
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_runner_on_unreachable(self, result: Any) -> None:
         """Collect the error for an unreachable host, unless the status report will list that host."""
         for item in self._hidden_failures.pop(result.host.get_name(), []):
-            self._add_once(item, "unreachable", "The task continues without this host.", ignored=True)
-        if self._finish(result) and not (self._report_only and result.task.ignore_unreachable):
-            self._add_error(result, "unreachable", bool(result.task.ignore_unreachable))
+            self._queue_error_once(item, "unreachable", "The task continues without this host.", ignored=True)
+        if self._record_task_end_on_host(result) and not (self._report_only and result.task.ignore_unreachable):
+            self._queue_error_message(result, "unreachable", bool(result.task.ignore_unreachable))
 
-    @_unless_verbose
+    @_use_default_when_verbose
     def v2_playbook_on_stats(self, stats: Any) -> None:
         """Print Ansible's recap, the number of warnings and the verdict. A status report needs none of them."""
         self._end_phase()
@@ -215,7 +215,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
             if hosts := sorted(host for host, count in counts.items() if count):
                 self._display.display(f"{label} {', '.join(hosts)}. The error is above; -v adds details.", color=constants.COLOR_ERROR)
 
-    def _finish(self, result: Any) -> bool:
+    def _record_task_end_on_host(self, result: Any) -> bool:
         """Record the end of a task on one host, and print its warnings. Return false for a loop, whose items have their own events."""
         self._running.discard(result.host.get_name())
         self._phase_ran = True
@@ -227,26 +227,28 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         self._handle_warnings(result.result)
         return not (result.task.loop and result.result.get("results"))
 
-    def _item(self, result: Any) -> str:
+    def _loop_item_label(self, result: Any) -> str:
         """Return the label of a loop item, unless the item is only the host to which the task is delegated."""
         label = self._get_item_label(result.result) if result.task.loop and "censored" not in result.result else None
         return "" if label in (None, result.task.delegate_to) else f"(item={label}) "
 
-    def _add_success(self, result: Any) -> None:
+    def _queue_success_message(self, result: Any) -> None:
         """Collect a change, or a message for the user."""
         values = result.result
         if self._run_is_verbose(result):
             self._clean_results(values, result.task.action)
-            message = _text(values["msg"]) if "msg" in values else self._dump_results(values)
-            self._add(result, f"ok: [{result.host.get_name()}]", message, constants.COLOR_OK)
+            message = _value_to_text(values["msg"]) if "msg" in values else self._dump_results(values)
+            self._queue_output_line(result, f"ok: [{result.host.get_name()}]", message, constants.COLOR_OK)
         elif values.get("changed"):
             self._report = {}  # The cluster's health may have changed too.
-            self._add(result, "changed", f"{self._item(result)}{_text(values.get('msg') or '')}", constants.COLOR_CHANGED)
+            self._queue_output_line(
+                result, "changed", f"{self._loop_item_label(result)}{_value_to_text(values.get('msg') or '')}", constants.COLOR_CHANGED
+            )
 
-    def _add_error(self, result: Any, label: str, ignored: bool) -> None:
+    def _queue_error_message(self, result: Any, label: str, ignored: bool) -> None:
         """Collect the explanation of a failure."""
         values = result.result
-        parts = [_text(values.get(name) or "").removeprefix("Task failed: ") for name in ERROR_FIELDS]
+        parts = [_value_to_text(values.get(name) or "").removeprefix("Task failed: ") for name in ERROR_FIELDS]
         # Ansible stores an error in changed_when or failed_when as the condition's result.
         parts += [values[name] for name in ("changed_when_result", "failed_when_result") if isinstance(values.get(name), str)]
         if "assertion" in values and parts[0] == "Assertion failed":
@@ -256,23 +258,23 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
             while event.chain and event.chain.follow:
                 event = event.chain.event
             parts.append(event.msg)
-        text = self._item(result) + ("\n".join(filter(None, parts)) or self._dump_results(values))
-        self._add_once(result, label, text, ignored)
+        text = self._loop_item_label(result) + ("\n".join(filter(None, parts)) or self._dump_results(values))
+        self._queue_error_once(result, label, text, ignored)
 
-    def _add_once(self, result: Any, label: str, text: str, ignored: bool) -> None:
+    def _queue_error_once(self, result: Any, label: str, text: str, ignored: bool) -> None:
         """Collect an error, unless the host has already reported the same error."""
         label += " (ignored)" if ignored else ""
         # Unrelated tasks can fail with the same text, especially under no_log. Only an unreachable host is reported once for all tasks.
         task = "" if label.startswith("unreachable") else result.task._uuid
-        error = (_reported_host(result, label), task, label, text)
+        error = (_host_name_to_display(result, label), task, label, text)
         if error not in self._errors:
             self._errors.add(error)
-            self._add(result, label, text, constants.COLOR_SKIP if ignored else constants.COLOR_ERROR)
+            self._queue_output_line(result, label, text, constants.COLOR_SKIP if ignored else constants.COLOR_ERROR)
 
-    def _add(self, result: Any, label: str, text: str, color: str) -> None:
+    def _queue_output_line(self, result: Any, label: str, text: str, color: str) -> None:
         name = self._names.get(result.task._uuid) or result.task.get_name()
         hosts = self._pending.setdefault((name, label, text, color), [])
-        host = _reported_host(result, label)
+        host = _host_name_to_display(result, label)
         if host not in hosts:
             hosts.append(host)
 

@@ -39,15 +39,15 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         if context.CLIARGS.get("extra_vars") and load_extra_vars(DataLoader()).get("status_format") == "json":
             self._stdout, sys.stdout = sys.stdout, sys.stderr
 
-    def _print(self, result: Any) -> None:
+    def _print_json_document(self, result: Any) -> None:
         document = result.result.get("stdout_document")
         if self._stdout and document:
             print(document, file=self._stdout, flush=True)
 
     def v2_runner_on_ok(self, result: Any) -> None:
         """Print the JSON status report when the cluster is healthy."""
-        self._print(result)
+        self._print_json_document(result)
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:  # noqa: ARG002 - Ansible's signature
         """Print the JSON status report when the cluster is unhealthy, which fails the task."""
-        self._print(result)
+        self._print_json_document(result)

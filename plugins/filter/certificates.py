@@ -10,7 +10,7 @@ from typing import Any
 ROTATE_CHOICES = ("hosts", "web_ca", "zookeeper_ca")
 
 
-def certificate_authorities(
+def select_certificate_authorities(
     results: Sequence[Mapping[str, Any]],
     supplied: Mapping[str, str],
     masters: Sequence[str],
@@ -51,7 +51,10 @@ def certificate_authorities(
             rotate = [*rotate, f"{kind}_ca"]
     try:
         now = datetime.now(UTC)
-        texts = {kind: selection.select(kind, str(text or ""), by_kind[kind], rotate, cluster_name, now) for kind, text in supplied.items()}
+        texts = {
+            kind: selection.select_or_generate_ca(kind, str(text or ""), by_kind[kind], rotate, cluster_name, now)
+            for kind, text in supplied.items()
+        }
     except pem.CertificateError as error:
         return {"authorities": {}, "problem": str(error)}
     return {"authorities": texts, "problem": ""}
@@ -62,4 +65,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"certificate_authorities": certificate_authorities}
+        return {"certificate_authorities": select_certificate_authorities}

@@ -13,7 +13,7 @@ from typing import Any
 
 from jinja2 import Undefined
 
-from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, in_order, is_unresolved
+from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import host_endpoint, is_address_unresolved, sort_in_deployed_order
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import GROUPS, JOB_GROUPS, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_ip_address
 
@@ -55,10 +55,10 @@ def cluster_topology(groups: Groups, hostvars: Mapping[str, Any], layout: Layout
         peers.append({name: peer[name] for name in ("host", "ip", "names")})
         addresses[host] = peer["address"]
         for group, variable in ENDPOINTS.items():
-            if host in members[group] and not is_unresolved(variables):
-                endpoints[variable][host] = endpoint(host, variables, variable)
-    workers = in_order([addresses[host] for host in groups.get("spark_workers", ())], layout, "spark_workers")
-    return {"peers": json.dumps(peers), "worker_count": len(workers), "worker_lines": _lines(workers), "endpoints": endpoints}
+            if host in members[group] and not is_address_unresolved(variables):
+                endpoints[variable][host] = host_endpoint(host, variables, variable)
+    workers = sort_in_deployed_order([addresses[host] for host in groups.get("spark_workers", ())], layout, "spark_workers")
+    return {"peers": json.dumps(peers), "worker_count": len(workers), "worker_lines": _join_address_lines(workers), "endpoints": endpoints}
 
 
 def worker_lines(groups: Groups, hostvars: Mapping[str, Any], topology: Mapping[str, Any]) -> str:
@@ -69,7 +69,7 @@ def worker_lines(groups: Groups, hostvars: Mapping[str, Any], topology: Mapping[
     workers = groups.get("spark_workers", ())
     if topology.get("worker_count") == len(workers):
         return str(topology["worker_lines"])
-    return _lines(_address(host, hostvars[host]) for host in workers)
+    return _join_address_lines(_cluster_address(host, hostvars[host]) for host in workers)
 
 
 def ssh_peers_json(
@@ -93,7 +93,7 @@ def ssh_peers_json(
             {
                 **{name: peer[name] for name in ("host", "address", "port", "host_keys")},
                 "names": [name for name in dict.fromkeys([*peer["names"], peer["address"], peer["ip"]]) if name],
-                **_user_key(variables.get(key_variable) or {}, peer["ip"]),
+                **_public_key_and_sources(variables.get(key_variable) or {}, peer["ip"]),
                 "master": peer["host"] in masters,
                 "in_run": peer["host"] in in_run,
                 "exposed": peer["host"] in exposed,
@@ -104,7 +104,7 @@ def ssh_peers_json(
     )
 
 
-def _user_key(result: Mapping[str, Any], ip: str) -> dict[str, Any]:
+def _public_key_and_sources(result: Mapping[str, Any], ip: str) -> dict[str, Any]:
     """Return a host's public key and its source addresses. Behind NAT, ``ip`` is not among the host's own addresses."""
     sources = list(result.get("sources", ()))
     return {"key": str(result.get("public_key", "")), "sources": sorted({*sources, ip} - {""}) if sources else []}
@@ -115,12 +115,12 @@ def first_login_hosts(groups: Groups, hostvars: Mapping[str, Any]) -> list[str]:
 
     ``hostvars`` is empty before the first play, and with --syntax-check or --list-hosts. The pattern then matches no host.
     """
-    hosts = _members(groups) if hostvars else []
+    hosts = _cluster_host_names(groups) if hostvars else []
     # Ansible rejects an empty host pattern, so "!all" is returned to match no host.
-    return [host for host in hosts if str(_value(hostvars[host], "ssh_trust_first_login_password", ""))] or ["!all"]
+    return [host for host in hosts if str(_variable_or_default(hostvars[host], "ssh_trust_first_login_password", ""))] or ["!all"]
 
 
-def _members(groups: Groups) -> list[str]:
+def _cluster_host_names(groups: Groups) -> list[str]:
     members = {host for group in GROUPS for host in groups.get(group, ())}
     return [host for host in groups.get("all", ()) if host in members]
 
@@ -129,16 +129,16 @@ def peers_with_variables(
     groups: Groups, hostvars: Mapping[str, Any], layout: Layout | None = None
 ) -> Iterator[tuple[dict[str, Any], Mapping[str, Any]]]:
     """Yield the entry and the variables of each cluster host."""
-    members = in_order(_members(groups), layout, "all")
+    members = sort_in_deployed_order(_cluster_host_names(groups), layout, "all")
     selected = json.loads((layout or {}).get("addresses", "{}"))
-    short = Counter(_short(host) for host in members)
+    short = Counter(_short_host_name(host) for host in members)
     for host in members:
         variables = hostvars[host]
         facts = variables.get("ansible_facts") or {}
-        address = _address(host, variables)
-        candidates = [] if is_unresolved(variables) else _candidates(variables, facts, address)
+        address = _cluster_address(host, variables)
+        candidates = [] if is_address_unresolved(variables) else _ip_address_candidates(variables, facts, address)
         ip = selected.get(host, next((text for text in candidates if is_ip_address(text) and ":" not in text), ""))
-        own = [address, host, *([_short(host)] if short[_short(host)] == 1 else [])]
+        own = [address, host, *([_short_host_name(host)] if short[_short_host_name(host)] == 1 else [])]
         names = [name for name in dict.fromkeys(own) if not is_ip_address(name)]
         keys = []
         for kind in ("ed25519", "ecdsa", "rsa"):
@@ -149,24 +149,24 @@ def peers_with_variables(
         yield {"host": host, "address": address, "ip": ip, "names": names, "port": port, "host_keys": keys}, variables
 
 
-def _value(variables: Mapping[str, Any], name: str, default: str) -> Any:
+def _variable_or_default(variables: Mapping[str, Any], name: str, default: str) -> Any:
     value = variables.get(name)
     return default if value is None or isinstance(value, Undefined) else value
 
 
-def _address(host: str, variables: Mapping[str, Any]) -> str:
-    return str(_value(variables, "cluster_address", host) or host)
+def _cluster_address(host: str, variables: Mapping[str, Any]) -> str:
+    return str(_variable_or_default(variables, "cluster_address", host) or host)
 
 
-def _lines(addresses: Iterable[str]) -> str:
+def _join_address_lines(addresses: Iterable[str]) -> str:
     return "".join(f"{address}\n" for address in addresses)
 
 
-def _short(host: str) -> str:
+def _short_host_name(host: str) -> str:
     return host if is_ip_address(host) else host.split(".")[0]
 
 
-def _candidates(variables: Mapping[str, Any], facts: Mapping[str, Any], address: str) -> list[str]:
+def _ip_address_candidates(variables: Mapping[str, Any], facts: Mapping[str, Any], address: str) -> list[str]:
     default = facts.get("default_ipv4") or {}
     return [str(variables.get("cluster_ip") or ""), address, str(variables.get("ansible_host") or ""), str(default.get("address") or "")]
 

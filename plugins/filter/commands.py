@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import writable
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import replace_keys_with_variables
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import require_writable_directory
 
 
 class FilterModule:
@@ -14,4 +14,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"as_variables": as_variables, "runnable": runnable, "writable": writable}
+        return {"as_variables": replace_keys_with_variables, "runnable": make_commands_runnable, "writable": require_writable_directory}

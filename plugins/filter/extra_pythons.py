@@ -8,7 +8,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds, python_extras
 
 
-def extra_pythons(entries: Iterable[object], root: str) -> list[dict[str, str]]:
+def describe_extra_pythons(entries: Iterable[object], root: str) -> list[dict[str, str]]:
     """Return each entry's version, the path of its launcher, and a text that changes with its archive."""
     return [
         {
@@ -16,7 +16,7 @@ def extra_pythons(entries: Iterable[object], root: str) -> list[dict[str, str]]:
             "launcher": python_extras.launcher_path(root, extra.version),
             "build": extra.checksum or python_builds.RELEASE,
         }
-        for extra in python_extras.parse(entries)
+        for extra in python_extras.parse_entries(entries)
     ]
 
 
@@ -25,4 +25,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"extra_pythons": extra_pythons}
+        return {"extra_pythons": describe_extra_pythons}

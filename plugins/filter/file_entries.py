@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 
-def file_entries(paths: Iterable[str], **attributes: Any) -> list[dict[str, Any]]:
+def paths_to_file_entries(paths: Iterable[str], **attributes: Any) -> list[dict[str, Any]]:
     """Return one entry per path. All entries get the same attributes, such as ``state='absent'``."""
     return [{"path": path, **attributes} for path in paths]
 
@@ -16,4 +16,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"file_entries": file_entries}
+        return {"file_entries": paths_to_file_entries}

@@ -19,18 +19,18 @@ def current_secrets(deployed: Mapping[str, Any], given: Mapping[str, str], rotat
     The problem is returned instead of raised, because the calling task has no_log.
     """
     hosts = Deployed(**deployed)
-    known = hosts.current()
-    if hosts.compare("zookeeper").problem:
+    known = hosts.current_secrets()
+    if hosts.compare_across_hosts("zookeeper").problem:
         # An inventory value that a master already has resolves the conflict, and does not count as a change of the secret.
         known.sort(key=lambda secrets: secrets.get("zookeeper") != given.get("zookeeper"))
     return {
         "known": known,
-        "problem": hosts.problem([*rotate, *(name for name, value in given.items() if value)]),
-        "allows_overlap": not hosts.compare("rest").problem,
+        "problem": hosts.describe_conflicts([*rotate, *(name for name, value in given.items() if value)]),
+        "allows_overlap": not hosts.compare_across_hosts("rest").problem,
     }
 
 
-def with_secret_history(
+def add_secret_history(
     chosen: Mapping[str, Any], deployed: Mapping[str, Any], now_s: float, gradual: bool = False, given: str = ""
 ) -> dict[str, Any]:
     """Return the selected secrets with the texts of the files that record their history.
@@ -41,35 +41,35 @@ def with_secret_history(
     hosts = Deployed(**deployed)
     now_ms = int(now_s * 1000)
 
-    def values_of(step: secret_rotation.Step, replaced: Sequence[str] = ()) -> dict[str, str]:
+    def secrets_for_rotation_step(step: secret_rotation.Step, replaced: Sequence[str] = ()) -> dict[str, str]:
         secrets = {"cluster": step.sent, "cluster_accepted": SEPARATOR.join(step.accepted)}
-        return secrets | hosts.records({**chosen, **secrets}, now_ms, step.accepted, replaced)
+        return secrets | hosts.build_history_files({**chosen, **secrets}, now_ms, step.accepted, replaced)
 
-    current_id = hosts.compare("cluster").newest
+    current_id = hosts.compare_across_hosts("cluster").newest
     if not current_id:  # The cluster is new, or its daemons have no common secret with which they could continue.
-        return {**chosen, **values_of(secret_rotation.Step(chosen["cluster"]))}
+        return {**chosen, **secrets_for_rotation_step(secret_rotation.Step(chosen["cluster"]))}
     is_requested = bool(given) or fingerprint("cluster", chosen["cluster"]) != current_id
     substitute = token_urlsafe(LENGTH_BYTES) if hosts.has_begun_rotation() else ""
-    first, *later = secret_rotation.plan(hosts.current(), chosen["cluster"] if is_requested else "", substitute)
+    first, *later = secret_rotation.plan_steps(hosts.current_secrets(), chosen["cluster"] if is_requested else "", substitute)
     if not later:
-        return {**chosen, **values_of(first)}
+        return {**chosen, **secrets_for_rotation_step(first)}
     send, retire = later
     replaced = send.accepted[:-1]
     if not gradual:
-        return {**chosen, **values_of(retire, replaced)}
+        return {**chosen, **secrets_for_rotation_step(retire, replaced)}
     rotation = {
-        "version": hosts.version_of("cluster", retire.sent, now_ms),
-        "send": values_of(send, replaced),
-        "retire": values_of(retire, replaced),
+        "version": hosts.secret_version("cluster", retire.sent, now_ms),
+        "send": secrets_for_rotation_step(send, replaced),
+        "retire": secrets_for_rotation_step(retire, replaced),
     }
-    return {**chosen, **values_of(first), "rotation": rotation}
+    return {**chosen, **secrets_for_rotation_step(first), "rotation": rotation}
 
 
-def current_master(secrets: Mapping[str, Secrets]) -> dict[str, str]:
+def find_master_with_current_secrets(secrets: Mapping[str, Secrets]) -> dict[str, str]:
     """Return the first master that has all current secrets (`host`), or the `problem`. Both are empty if no master has secrets."""
     deployed = Deployed({host: values for host, values in secrets.items() if values}, {})
-    current = [host for host, names in deployed.outdated().items() if not names]
-    problem = deployed.problem()
+    current = [host for host, names in deployed.outdated_secrets_by_host().items() if not names]
+    problem = deployed.describe_conflicts()
     if deployed.secrets and not current:
         problem = f"Each of {', '.join(deployed.secrets)} has missed a change of the secrets. Run ansible-playbook site.yml first."
     for kind in ("web", "zookeeper"):
@@ -83,4 +83,8 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"current_master": current_master, "current_secrets": current_secrets, "with_secret_history": with_secret_history}
+        return {
+            "current_master": find_master_with_current_secrets,
+            "current_secrets": current_secrets,
+            "with_secret_history": add_secret_history,
+        }

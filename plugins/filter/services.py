@@ -10,7 +10,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan, probes, removed_masters
 
 
-def _survey(hosts: Sequence[str], hostvars: Mapping[str, Any], variable: str = "__service_survey") -> dict[str, Any]:
+def _probed_units_by_host(hosts: Sequence[str], hostvars: Mapping[str, Any], variable: str = "__service_survey") -> dict[str, Any]:
     # A host has no probe result if the probe task was skipped. This filter can still be called then, because Ansible evaluates the `loop`
     # expression of a task even if that task is skipped too.
     results = {host: hostvars[host].get(variable, {}) for host in hosts}
@@ -22,19 +22,22 @@ def service_groups(hosts: Sequence[str], hostvars: Mapping[str, Any], groups: Ma
 
     For example, former_spark_workers contains the hosts that still have a worker installed but are no longer in spark_workers.
     """
-    return dict(probes.extra_groups(_survey(hosts, hostvars), groups, daemons))
+    return dict(probes.temporary_groups_by_host(_probed_units_by_host(hosts, hostvars), groups, daemons))
 
 
 def service_switch(hosts: Sequence[str], hostvars: Mapping[str, Any], daemons: str) -> dict[str, Any]:
     """Return whether the cluster is switching between sparkd and Apache's daemons. See probes.daemon_switch for the result's keys."""
-    return dict(probes.daemon_switch(_survey(hosts, hostvars, "__service_state"), daemons))
+    return dict(probes.detect_daemon_switch(_probed_units_by_host(hosts, hostvars, "__service_state"), daemons))
 
 
 def service_reboot_order(hosts: Sequence[str], hostvars: Mapping[str, Any], ensemble: Sequence[str], masters: Sequence[str]) -> list[str]:
     """Return the master and ZooKeeper hosts among hosts in reboot order; see plan.reboot_order."""
-    survey = _survey([host for host in hosts if host in ensemble or host in masters], hostvars)
+    survey = _probed_units_by_host([host for host in hosts if host in ensemble or host in masters], hostvars)
     members = {
-        host: [probes.member(host, units[probes.ZOOKEEPER], host in ensemble), probes.member(host, units[probes.MASTER], host in masters)]
+        host: [
+            probes.member_from_probe(host, units[probes.ZOOKEEPER], host in ensemble),
+            probes.member_from_probe(host, units[probes.MASTER], host in masters),
+        ]
         for host, units in survey.items()
     }
     return list(plan.reboot_order(members))
@@ -48,7 +51,7 @@ def service_moved_masters(masters: Iterable[str], hostvars: Mapping[str, Any], i
 
 def service_removed_masters(record: str, endpoints: Iterable[str], requested: Iterable[str]) -> dict[str, Any]:
     """Return the recorded masters that are not in the inventory; see removed_masters.compare. `record` is store.json in Base64."""
-    return dict(removed_masters.compare(base64.b64decode(record), endpoints, requested))
+    return dict(removed_masters.find_removed_masters(base64.b64decode(record), endpoints, requested))
 
 
 class FilterModule:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, is_unresolved
+from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import host_endpoint, is_address_unresolved
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import select_groups_to_resolve
 
@@ -13,12 +13,14 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network
 PORT_VARIABLES = {MASTER: "spark_master_webui_port", WORKER: "spark_worker_webui_port", ZOOKEEPER: "zookeeper_client_port"}
 
 
-def status_peers(group_names: Sequence[str], groups: Mapping[str, Sequence[str]], hostvars: Mapping[str, Any], ensemble: bool) -> str:
+def peer_endpoints_to_probe(
+    group_names: Sequence[str], groups: Mapping[str, Sequence[str]], hostvars: Mapping[str, Any], ensemble: bool
+) -> str:
     """Return name:port of each peer, separated by commas. Peers whose address depends on missing facts are omitted."""
     wanted = [group for group in select_groups_to_resolve(group_names) if ensemble or group != ZOOKEEPER]
     ports = {host: PORT_VARIABLES[group] for group in wanted for host in groups.get(group, ())}
     peers = ((host, hostvars[host]) for host in ports)
-    return ",".join(endpoint(host, variables, ports[host]) for host, variables in peers if not is_unresolved(variables))
+    return ",".join(host_endpoint(host, variables, ports[host]) for host, variables in peers if not is_address_unresolved(variables))
 
 
 class FilterModule:
@@ -26,4 +28,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"status_peers": status_peers}
+        return {"status_peers": peer_endpoints_to_probe}

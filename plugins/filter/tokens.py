@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import issued_token
+from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import reuse_or_issue_token
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.http.security import auth
 
 
@@ -14,7 +14,7 @@ def metrics_tokens(secrets: Mapping[str, str], current: str, revocations: Sequen
     """Return the tokens for the metrics of masters and workers, by file name."""
     claims = {"sub": "prometheus", "role": "viewer", "scope": auth.METRICS_SCOPE}
     return {
-        "token": issued_token(current, secrets["rest"], claims, revocations, time.time()),
+        "token": reuse_or_issue_token(current, secrets["rest"], claims, revocations, time.time()),
         "worker-token": auth.worker_metrics_token(secrets["cluster"].encode()),
     }
 

@@ -12,20 +12,20 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 
 
 @accept_lazy_markers  # type: ignore[untyped-decorator]
-def unit_sandbox(variables: Mapping[str, Any], service: str) -> dict[str, Any]:
+def unit_sandbox_settings(variables: Mapping[str, Any], service: str) -> dict[str, Any]:
     """Return the systemd sandbox and mount settings that a service needs for its configured paths.
 
     `variables` may contain undefined values. Such a value causes an error only if one of the service's paths uses it.
     """
-    return dict(unit_paths.sandbox(variables, service))
+    return dict(unit_paths.unit_sandbox_settings(variables, service))
 
 
-def jvm_options(options: Any, secret: bool = False) -> dict[str, Any]:
+def split_secret_jvm_options(options: Any, secret: bool = False) -> dict[str, Any]:
     """Return JVM options as words for a command line (``public``) or, if they contain a secret, as an argument file (``secret_file``)."""
-    words = java_text.option_words(options)
+    words = java_text.split_java_options(options)
     # A word that starts with "@" names a Java argument file. Argument files cannot be nested, so the word stays on the command line.
     public = [word for word in words if not secret or word.startswith("@")]
-    return {"public": public, "secret_file": java_text.argument_file(word for word in words if word not in public)}
+    return {"public": public, "secret_file": java_text.format_argument_file(word for word in words if word not in public)}
 
 
 class FilterModule:
@@ -34,13 +34,13 @@ class FilterModule:
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
         return {
-            "java_properties": java_text.java_properties,
-            "jvm_options": jvm_options,
-            "sudoers_account": quoting.sudoers_account,
-            "unit_command": quoting.unit_command,
-            "unit_environment": quoting.unit_environment,
-            "unit_paths": quoting.unit_paths,
-            "unit_sandbox": unit_sandbox,
-            "unit_script": quoting.unit_script,
-            "unit_value": quoting.unit_value,
+            "java_properties": java_text.format_java_properties,
+            "jvm_options": split_secret_jvm_options,
+            "sudoers_account": quoting.quote_sudoers_account,
+            "unit_command": quoting.quote_unit_command,
+            "unit_environment": quoting.quote_unit_environment,
+            "unit_paths": quoting.quote_unit_paths,
+            "unit_sandbox": unit_sandbox_settings,
+            "unit_script": quoting.quote_unit_script,
+            "unit_value": quoting.escape_unit_value,
         }

@@ -7,7 +7,7 @@ from typing import Any
 from ansible.plugins.lookup import LookupBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import wrap_vault_values
 
 DOCUMENTATION = r"""
 name: has_secret
@@ -40,4 +40,4 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     def run(self, terms: list[str], variables: Any = None, **_options: Any) -> list[bool]:
         """Return a list with one boolean, which is true if any of the variables named in `terms` contains a secret."""
         values = ((name, self._templar.template(variables[name])) for name in terms)
-        return [any(is_secret(name, marked(name, value, variables, self._loader)) for name, value in values)]
+        return [any(is_secret(name, wrap_vault_values(name, value, variables, self._loader)) for name, value in values)]

@@ -54,7 +54,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
     def run(self, terms: list[str], variables: dict[str, Any] | None = None, **kwargs: Any) -> list[str]:
         """Return the host pattern. Raise AnsibleError if the groups are empty, or if --start-at-task is used without `resumable`."""
-        if problem := ansible_version.problem(release.__version__, str(ROOT / "requirements.txt")):
+        if problem := ansible_version.unsupported_version_error(release.__version__, str(ROOT / "requirements.txt")):
             raise AnsibleLookupError(problem)
         # An old Ansible may run on a Python that cannot import the preflight rules, so they are imported after the check.
         from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
@@ -65,7 +65,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         # --syntax-check (which linters use), --list-tasks and --list-tags need no inventory, so empty groups are accepted with them.
         runs_tasks = not any(context.CLIARGS.get(option) for option in ("syntax", "listtasks", "listtags"))
         if runs_tasks and not self.get_option("allow_empty") and not any(groups.get(group) for group in wanted):
-            raise AnsibleError(_no_hosts(wanted, groups))
+            raise AnsibleError(_no_hosts_error(wanted, groups))
         if context.CLIARGS.get("start_at_task") and not self.get_option("resumable"):
             raise AnsibleError(
                 "--start-at-task is not supported, because later tasks depend on the checks and results of earlier ones. "
@@ -74,13 +74,13 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         return [":".join(wanted)]
 
 
-def _no_hosts(wanted: list[str] | tuple[str, ...], groups: dict[str, list[str]]) -> str:
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+def _no_hosts_error(wanted: list[str] | tuple[str, ...], groups: dict[str, list[str]]) -> str:
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
     from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import misspelled_groups
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import check_misspelled_groups
 
     inventory = Inventory(groups=groups, values={}, given={}, specs={}, lines={})
-    hints = "".join(f" Found the {problem.variable}: {problem.fix.partition('?')[0]}?" for problem in misspelled_groups(inventory))
-    where = f"the group {wanted[0]}" if len(wanted) == 1 else f"any of the groups {name_list(wanted)}"
+    hints = "".join(f" Found the {problem.variable}: {problem.fix.partition('?')[0]}?" for problem in check_misspelled_groups(inventory))
+    where = f"the group {wanted[0]}" if len(wanted) == 1 else f"any of the groups {format_name_list(wanted)}"
     master = "There is no master. " if "spark_masters" in wanted else ""
     return f"{master}The inventory has no host in {where}. Add the hosts, or select another inventory with -i.{hints}"

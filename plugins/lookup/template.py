@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render_template_file
 
 DOCUMENTATION = r"""
 name: template
@@ -30,4 +30,4 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
     def run(self, terms: list[str], variables: Any = None, **options: Any) -> list[str]:
         """Return the text of each template."""
-        return [render(self._templar, name, {**variables, "computed": options.get("computed", {})}) for name in terms]
+        return [render_template_file(self._templar, name, {**variables, "computed": options.get("computed", {})}) for name in terms]

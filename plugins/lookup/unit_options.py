@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import unit_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import systemd_unit_properties
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostVariables
 
 DOCUMENTATION = r"""
@@ -25,4 +25,4 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
     def run(self, terms: list[str], variables: dict[str, Any] | None = None, **_options: Any) -> list[dict[str, Any]]:
         """Return the properties of each daemon."""
-        return [unit_options(HostVariables(self._templar, variables or {}), daemon) for daemon in terms]
+        return [systemd_unit_properties(HostVariables(self._templar, variables or {}), daemon) for daemon in terms]

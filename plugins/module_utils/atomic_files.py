@@ -41,13 +41,13 @@ def write(path: Path, content: bytes, mode: int = 0o666, durable: bool = False, 
 
 def sync_file(path: Path) -> None:
     """Flush a file to disk. Raises OSError."""
-    _sync(path, os.O_NONBLOCK)
+    _fsync_path(path, os.O_NONBLOCK)
 
 
 def sync_directory(path: Path) -> None:
     """Flush a directory's entries to disk, if its file system allows that. Raises OSError."""
     try:
-        _sync(path, os.O_DIRECTORY)
+        _fsync_path(path, os.O_DIRECTORY)
     except OSError as error:
         # Root may lack read permission on NFS, and some network file systems cannot flush a directory.
         if error.errno not in (errno.EACCES, errno.EINVAL):
@@ -66,7 +66,7 @@ def sync_tree(root: Path) -> None:
     sync_directory(root)
 
 
-def _sync(path: Path, flags: int) -> None:
+def _fsync_path(path: Path, flags: int) -> None:
     descriptor = os.open(path, os.O_RDONLY | flags)
     try:
         os.fsync(descriptor)

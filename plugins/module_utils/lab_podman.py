@@ -32,7 +32,7 @@ class LabError(Exception):
     """The lab cannot be created. The message gives the cause and the fix."""
 
 
-def fingerprint(*parts: object) -> str:
+def digest_build_inputs(*parts: object) -> str:
     """Return a digest of the build inputs as 12 hex digits."""
     return hashlib.sha256(json.dumps(parts, sort_keys=True, default=str).encode()).hexdigest()[:12]
 
@@ -46,7 +46,7 @@ def directory_digest(directory: Path) -> str:
     return digest.hexdigest()
 
 
-def ulimit(name: str, hard: int, wanted: int, infinity: int = -1) -> str:
+def format_ulimit(name: str, hard: int, wanted: int, infinity: int = -1) -> str:
     """Return a podman --ulimit value capped at the caller's hard limit, because a higher value needs CAP_SYS_RESOURCE."""
     value = wanted if hard == infinity else min(hard, wanted)
     return f"{name}={value}:{value}"
@@ -54,18 +54,18 @@ def ulimit(name: str, hard: int, wanted: int, infinity: int = -1) -> str:
 
 def ulimit_args() -> list[str]:
     """Return the limits for `podman run` and `podman build`, whose defaults can exceed the caller's hard limits."""
-    files = ulimit("nofile", resource.getrlimit(resource.RLIMIT_NOFILE)[1], 524288, resource.RLIM_INFINITY)
+    files = format_ulimit("nofile", resource.getrlimit(resource.RLIMIT_NOFILE)[1], 524288, resource.RLIM_INFINITY)
     # Cap nproc at 32768. Without CAP_SYS_RESOURCE, a higher value is rejected even if the hard limit would allow it.
-    processes = ulimit("nproc", resource.getrlimit(resource.RLIMIT_NPROC)[1], 32768, resource.RLIM_INFINITY)
+    processes = format_ulimit("nproc", resource.getrlimit(resource.RLIMIT_NPROC)[1], 32768, resource.RLIM_INFINITY)
     return ["--ulimit", files, "--ulimit", processes]
 
 
-def runtime_args(cgroup_version: str, have_runc: bool) -> list[str]:
+def container_runtime_args(cgroup_version: str, have_runc: bool) -> list[str]:
     """Return the podman options that select the container runtime: runc on cgroup v1, where crun fails, and otherwise the default."""
     return ["--runtime", "runc"] if cgroup_version == "v1" and have_runc else []
 
 
-def sources(host: str, volumes: Iterable[str]) -> list[Path]:
+def parse_volume_sources(host: str, volumes: Iterable[str]) -> list[Path]:
     """Return the local directories that a lab host mounts.
 
     :raises LabError: a volume is not source:target[:options] with absolute paths. Podman would treat a relative source as a volume name.
@@ -83,7 +83,7 @@ def sources(host: str, volumes: Iterable[str]) -> list[Path]:
     return found
 
 
-def overlapping(networks: Iterable[Mapping[str, Any]], name: str, subnet: str) -> list[Mapping[str, Any]]:
+def find_overlapping_networks(networks: Iterable[Mapping[str, Any]], name: str, subnet: str) -> list[Mapping[str, Any]]:
     """Return podman's other networks whose subnet overlaps the wanted one.
 
     :param networks: the output of `podman network inspect`.
@@ -100,7 +100,7 @@ def overlapping(networks: Iterable[Mapping[str, Any]], name: str, subnet: str) -
     ]
 
 
-def stale_bridges(interfaces: Iterable[Mapping[str, Any]], subnet: str, in_use: Iterable[str]) -> list[str]:
+def find_stale_bridges(interfaces: Iterable[Mapping[str, Any]], subnet: str, in_use: Iterable[str]) -> list[str]:
     """Return the podman bridges that have an address in the subnet but belong to no podman network.
 
     :param interfaces: the output of `ip -json address`.
@@ -117,7 +117,7 @@ def stale_bridges(interfaces: Iterable[Mapping[str, Any]], subnet: str, in_use: 
     ]
 
 
-def judge(container: Mapping[str, Any] | None, name: str, lab: str, spec: str) -> tuple[str, str]:
+def select_container_action(container: Mapping[str, Any] | None, name: str, lab: str, spec: str) -> tuple[str, str]:
     """Return the action for a lab host (create, recreate, start, unpause or probe) and the reason.
 
     :param container: the output of `podman container inspect`, or None if the container does not exist.
@@ -159,21 +159,21 @@ class Podman:
             raise LabError(f"{what or 'podman ' + args[0]} failed: {last[0]}")
         return out
 
-    def ok(self, *args: str) -> bool:
+    def try_command(self, *args: str) -> bool:
         """Return whether a podman command succeeds."""
         return self._run(["podman", *args])[0] == 0
 
-    def remove(self, *names: str) -> None:
+    def remove_containers(self, *names: str) -> None:
         """Remove containers in any state, and ignore missing ones. Raises LabError.
 
         ``rm --force`` fails with "container state improper: stopped" if a container exits just before podman kills it. The command is
         therefore retried once.
         """
         command = ("rm", "--force", "--ignore", "--time", "2", *names)
-        if not self.ok(*command):
+        if not self.try_command(*command):
             self(*command, what=f"removing {', '.join(names)}")
 
-    def inspect(self, kind: str, name: str) -> dict[str, Any] | None:
+    def inspect_object(self, kind: str, name: str) -> dict[str, Any] | None:
         """Return podman's description of a container, network or image, or None if it does not exist."""
         code, out, _ = self._run(["podman", kind, "inspect", name])
         if code:
@@ -181,18 +181,18 @@ class Podman:
         found: list[dict[str, Any]] = json.loads(out)
         return found[0] if found else None
 
-    def networks(self) -> list[dict[str, Any]]:
+    def list_networks(self) -> list[dict[str, Any]]:
         """Return all podman networks."""
         names = self("network", "ls", "--format", "{{.Name}}").split()
         return json.loads(self("network", "inspect", *names)) if names else []
 
 
-def check_sandbox(podman: Podman, host: str, user: str) -> None:
+def check_systemd_sandbox(podman: Podman, host: str, user: str) -> None:
     """Raise LabError unless the host's systemd can start a unit in a sandbox like those of the cluster's services."""
     settings = (f"User={user}", "ProtectSystem=strict", "PrivateTmp=true", "PrivateDevices=true", "SystemCallFilter=@system-service")
     unit = ("systemd-run", "--wait", "--collect", "--unit=sandbox-check", *(f"--property={setting}" for setting in settings))
     # In a container, systemd may skip a sandbox that it cannot set up, so the unit checks that /usr is read-only.
-    if not podman.ok("exec", host, *unit, "findmnt", "--options", "ro", "--target", "/usr"):
+    if not podman.try_command("exec", host, *unit, "findmnt", "--options", "ro", "--target", "/usr"):
         log = podman("exec", host, "journalctl", "--unit=sandbox-check", "--lines=4", "--output=cat").strip()
         raise LabError(
             f"host {host} cannot start a sandboxed systemd unit, so the cluster's services would fail. Check whether AppArmor, SELinux or "
@@ -200,7 +200,7 @@ def check_sandbox(podman: Podman, host: str, user: str) -> None:
         )
 
 
-def unreachable_cause(forward_rules: str) -> str:
+def explain_unreachable_network(forward_rules: str) -> str:
     """Return the likely reason that containers cannot reach the network, with the fix, given the output of `iptables -S FORWARD`."""
     if "-P FORWARD DROP" not in forward_rules:
         return "Check this machine's DNS, firewall and VPN. If only a proxy reaches the internet, set lab_debian_mirror to a local mirror."
@@ -212,11 +212,11 @@ def unreachable_cause(forward_rules: str) -> str:
     )
 
 
-def repository_warning(run: Runner, host: str, timeout_s: int) -> str:
+def check_apt_repository_access(run: Runner, host: str, timeout_s: int) -> str:
     """Return a warning if the host cannot reach its package repository, and otherwise an empty string."""
     # Podman passes this machine's proxy variables to commands, but Ansible's ssh sessions do not have them.
     url = run(["podman", "exec", host, "env", "-i", "sh", "-c", REPOSITORY_PROBE, "sh", str(timeout_s)])[1].strip()
     if not url:
         return ""
-    cause = unreachable_cause(run(["sh", "-c", "PATH=$PATH:/usr/sbin iptables -S FORWARD"])[1])
+    cause = explain_unreachable_network(run(["sh", "-c", "PATH=$PATH:/usr/sbin iptables -S FORWARD"])[1])
     return f"The lab hosts cannot download {url}, so site.yml may be unable to install Java. {cause}"

@@ -13,7 +13,7 @@ from typing import Any
 DISK_RECORD = "/opt/spark-ha/disks.json"
 
 
-def system_text(path: Path) -> str:
+def read_system_file(path: Path) -> str:
     """Return the text of a file that only root can change, or an empty string if it cannot be read."""
     try:
         return path.read_text(errors="replace")
@@ -21,38 +21,41 @@ def system_text(path: Path) -> str:
         return ""
 
 
-def _unescaped(field: str) -> str:
+def _decode_octal_escapes(field: str) -> str:
     return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), field)
 
 
-def mounted(mountinfo: Path) -> dict[str, dict[str, Any]]:
+def mounted_file_systems(mountinfo: Path) -> dict[str, dict[str, Any]]:
     """Return the type and the relevant options of each mounted file system by mount point."""
     found: dict[str, dict[str, Any]] = {"/": {"type": "", "options": []}}
-    for line in system_text(mountinfo).splitlines():
+    for line in read_system_file(mountinfo).splitlines():
         fields = line.split(" ")
         kind = fields[fields.index("-") + 1]
         if kind != "autofs":
-            found[_unescaped(fields[4])] = {"type": kind, "options": [name for name in fields[5].split(",") if name in ("ro", "noexec")]}
+            found[_decode_octal_escapes(fields[4])] = {
+                "type": kind,
+                "options": [name for name in fields[5].split(",") if name in ("ro", "noexec")],
+            }
     return found
 
 
 def mount_points() -> set[Path]:
     """Return this host's mount points, including bind mounts, which Path.is_mount does not always detect."""
-    return set(map(Path, mounted(Path("/proc/self/mountinfo"))))
+    return set(map(Path, mounted_file_systems(Path("/proc/self/mountinfo"))))
 
 
-def mount_points_in(directory: Path) -> list[str]:
+def mount_points_in_directory(directory: Path) -> list[str]:
     """Return the mount points at or below a directory. A recursive removal of the directory would empty their file systems."""
     real = directory.parent.resolve() / directory.name  # A removal does not follow the directory itself if it is a link.
     return sorted(str(point) for point in mount_points() if point.is_relative_to(real))
 
 
-def disks(mount: str, mountinfo: Path, sysfs: Path) -> list[str]:
+def disks_for_mount_point(mount: str, mountinfo: Path, sysfs: Path) -> list[str]:
     """Return the disks of the file system at a mount point. A file system without a block device is named by its type and number."""
     # The last mount hides earlier mounts at the same point.
-    for line in reversed(system_text(mountinfo).splitlines()):
+    for line in reversed(read_system_file(mountinfo).splitlines()):
         fields = line.split(" ")
-        if _unescaped(fields[4]) != mount:
+        if _decode_octal_escapes(fields[4]) != mount:
             continue
         number = fields[2]
         kind, source = fields[fields.index("-") + 1 :][:2]
@@ -71,18 +74,18 @@ def _underlying_disks(link: Path) -> set[str]:
     return {disk for member in device.glob("slaves/*") for disk in _underlying_disks(member)} or {device.name}
 
 
-def expected_mounts(etc: Path) -> dict[str, str]:
+def configured_mount_points(etc: Path) -> dict[str, str]:
     """Return the configured mount points, each with the file that configures it."""
-    found = dict.fromkeys(disk_record()["mounts"], DISK_RECORD)
-    for fields in map(str.split, system_text(etc / "fstab").splitlines()):
+    found = dict.fromkeys(read_disk_record()["mounts"], DISK_RECORD)
+    for fields in map(str.split, read_system_file(etc / "fstab").splitlines()):
         if len(fields) > 1 and not fields[0].startswith("#") and fields[1].startswith("/"):
-            found[_unescaped(fields[1])] = str(etc / "fstab")
+            found[_decode_octal_escapes(fields[1])] = str(etc / "fstab")
     for unit in sorted((etc / "systemd/system").glob("*.mount")):
-        found |= dict.fromkeys(re.findall(r"(?m)^Where=(/.*\S)", system_text(unit)), str(unit))
+        found |= dict.fromkeys(re.findall(r"(?m)^Where=(/.*\S)", read_system_file(unit)), str(unit))
     return found
 
 
-def location(real: str, mounts: Mapping[str, Mapping[str, Any]], expected: Mapping[str, str]) -> dict[str, Any]:
+def find_path_file_system(real: str, mounts: Mapping[str, Mapping[str, Any]], expected: Mapping[str, str]) -> dict[str, Any]:
     """Return the file system of a resolved path, and the mount point that should hold the path but is not mounted."""
     mount = max((point for point in mounts if Path(real).is_relative_to(point)), key=len)
     points = {point.rstrip("/"): source for point, source in expected.items()}
@@ -90,7 +93,7 @@ def location(real: str, mounts: Mapping[str, Mapping[str, Any]], expected: Mappi
     return {"real": real, "mount": mount, **mounts[mount], "unmounted": missing, "expected_by": points.get(missing or mount, "")}
 
 
-def disk_record() -> dict[str, Any]:
+def read_disk_record() -> dict[str, Any]:
     """Return the content of DISK_RECORD. Its lists are empty if the file is missing or invalid."""
     try:
         record = json.loads(Path(DISK_RECORD).read_bytes())
@@ -99,7 +102,11 @@ def disk_record() -> dict[str, Any]:
         return {"directories": [], "mounts": []}
 
 
-def missing_disks(etc: Path = Path("/etc"), mountinfo: Path = Path("/proc/self/mountinfo")) -> dict[str, str]:
+def directories_on_missing_disks(etc: Path = Path("/etc"), mountinfo: Path = Path("/proc/self/mountinfo")) -> dict[str, str]:
     """Map each directory of the worker whose disk is not mounted to the empty mount point."""
-    paths, mounts, expected = [entry["path"] for entry in disk_record()["directories"]], mounted(mountinfo), expected_mounts(etc)
-    return {path: point for path in paths if (point := location(os.path.realpath(path), mounts, expected)["unmounted"])}
+    paths, mounts, expected = (
+        [entry["path"] for entry in read_disk_record()["directories"]],
+        mounted_file_systems(mountinfo),
+        configured_mount_points(etc),
+    )
+    return {path: point for path in paths if (point := find_path_file_system(os.path.realpath(path), mounts, expected)["unmounted"])}

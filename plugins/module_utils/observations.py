@@ -42,12 +42,12 @@ class Sample:
     refused: bool = False
 
     @property
-    def alive(self) -> bool:
+    def is_alive(self) -> bool:
         """Whether the master reported ALIVE."""
         return self.status == "ALIVE"
 
     @property
-    def told(self) -> bool:
+    def has_known_state(self) -> bool:
         """Whether this poll shows the master's state. A response or a refused connection does, but a timeout does not."""
         return self.status is not None or self.refused
 
@@ -99,20 +99,22 @@ class History:
     pressure: list[Pressure] = field(default_factory=list)
 
     @property
-    def begin(self) -> float:
+    def start_time(self) -> float:
         """The start time of the first master sample."""
         return min((samples[0].begin for samples in self.samples.values() if samples), default=0.0)
 
     @property
-    def end(self) -> float:
+    def end_time(self) -> float:
         """The end time of the last master sample."""
         return max((sample.end for samples in self.samples.values() for sample in samples), default=0.0)
 
-    def all_alive(self) -> list[Sample]:
+    def alive_samples(self) -> list[Sample]:
         """Return all ALIVE samples, ordered by start time."""
-        return sorted((sample for samples in self.samples.values() for sample in samples if sample.alive), key=lambda sample: sample.begin)
+        return sorted(
+            (sample for samples in self.samples.values() for sample in samples if sample.is_alive), key=lambda sample: sample.begin
+        )
 
-    def since(self, at: float) -> History:
+    def slice_from_time(self, at: float) -> History:
         """Return a History with only the samples that began at or after `at`."""
         return History(
             {name: [sample for sample in samples if sample.begin >= at] for name, samples in self.samples.items()},
@@ -120,7 +122,7 @@ class History:
             [one for one in self.pressure if one.at >= at],
         )
 
-    def cpu_short(self, begin: float, end: float) -> float | None:
+    def cpu_wait_fraction(self, begin: float, end: float) -> float | None:
         """Return the fraction of the interval in which a process waited for a CPU, or None if that was not measured."""
         inside = [one for one in self.pressure if begin <= one.at <= end]
         if len(inside) < 2:
@@ -140,7 +142,7 @@ class Load:
     fetch_timeout_s: float = 0.0
 
 
-def entries(lines: Iterable[str], what: str) -> list[dict[str, Any]]:
+def parse_json_lines(lines: Iterable[str], what: str) -> list[dict[str, Any]]:
     """Parse JSON lines into dicts. Raises HistoryError. An invalid last line is ignored, because the writer may have been killed."""
     kept = [line for line in lines if line.strip()]
     found = []
@@ -157,10 +159,10 @@ def entries(lines: Iterable[str], what: str) -> list[dict[str, Any]]:
     return found
 
 
-def parsed(read: Callable[[dict[str, Any]], Any], lines: Iterable[str], what: str) -> list[Any]:
+def convert_json_lines(read: Callable[[dict[str, Any]], Any], lines: Iterable[str], what: str) -> list[Any]:
     """Apply `read` to each JSON line and return the results that are not None. Raise HistoryError for a malformed line."""
     found = []
-    for entry in entries(lines, what):
+    for entry in parse_json_lines(lines, what):
         try:
             made = read(entry)
         except (KeyError, TypeError, ValueError, AttributeError) as error:
@@ -197,13 +199,13 @@ def _parse_sample(entry: dict[str, Any]) -> Sample | Server | Pressure | None:
     )
 
 
-def parse_history(lines: Iterable[str], names: Sequence[str], servers: Sequence[str] = ()) -> History:
+def parse_poll_history(lines: Iterable[str], names: Sequence[str], servers: Sequence[str] = ()) -> History:
     """Parse the recorded polls of masters and ZooKeeper servers. Raises HistoryError.
 
     A master in `names` or a server in `servers` that was never polled gets an empty list.
     """
     history = History({name: [] for name in names}, {name: [] for name in servers})
-    for one in parsed(_parse_sample, lines, "observer's file"):
+    for one in convert_json_lines(_parse_sample, lines, "observer's file"):
         if isinstance(one, Sample):
             history.samples.setdefault(one.name, []).append(one)
         elif isinstance(one, Pressure):
@@ -217,16 +219,16 @@ def parse_history(lines: Iterable[str], names: Sequence[str], servers: Sequence[
     return history
 
 
-def _hosts(listed: Any) -> Mapping[str, str] | None:
+def _parse_executor_addresses(listed: Any) -> Mapping[str, str] | None:
     """Return a mapping from executor ID to host:port, or None if `listed` is None."""
     return None if listed is None else {str(name): str(place) for name, place in listed.items()}
 
 
-def parse_load(lines: Iterable[str]) -> Load:
+def parse_test_application_log(lines: Iterable[str]) -> Load:
     """Parse the test application's file. Raises HistoryError."""
     load = Load()
 
-    def read(entry: dict[str, Any]) -> None:
+    def apply_log_entry(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "registered":
             load.app, load.registered_s = str(entry["app"]), float(entry["seconds"])
@@ -236,26 +238,26 @@ def parse_load(lines: Iterable[str]) -> Load:
         elif kind == "job":
             again = tuple((str(task["host"]), float(task["at"])) for task in entry.get("begun_again", ()))
             fetches = tuple(map(float, entry.get("failed_fetches", ())))
-            executors = _hosts(entry["executors"])
+            executors = _parse_executor_addresses(entry["executors"])
             job = Job(float(entry["begin"]), float(entry["end"]), entry["ok"] is True, entry["error"], executors, again, fetches)
             load.jobs.append(job)
 
-    parsed(read, lines, "load's file")
+    convert_json_lines(apply_log_entry, lines, "load's file")
     return load
 
 
-def longest_blindness_s(history: History, until: float = 0.0) -> float:
+def longest_polling_gap_s(history: History, until: float = 0.0) -> float:
     """Return the longest gap between two polls of the same master or ZooKeeper server.
 
     The time from the last poll to the end also counts as a gap. The end is the end of the recording, or `until` if that is later.
     """
-    end = max(history.end, until)
+    end = max(history.end_time, until)
     polls: list[Sequence[Sample] | Sequence[Server]] = [*history.samples.values(), *history.servers.values()]
-    marks = ([history.begin, *(one.begin for one in line), end] for line in polls)
+    marks = ([history.start_time, *(one.begin for one in line), end] for line in polls)
     return max((b - a for line in marks for a, b in pairwise(line)), default=0.0)
 
 
-def longest_stall_s(jobs: Sequence[Job], since: float, until: float) -> float | None:
+def longest_job_stall_s(jobs: Sequence[Job], since: float, until: float) -> float | None:
     """Return the longest interval without a successful job between `since` and `until`, or None if no job succeeded before `since`."""
     ends = [job.end for job in jobs if job.ok]
     before = [end for end in ends if end <= since]
@@ -265,7 +267,7 @@ def longest_stall_s(jobs: Sequence[Job], since: float, until: float) -> float | 
     return max(b - a for a, b in pairwise(marks))
 
 
-def quorum_back(history: History, since: float, until: float | None = None) -> float | None:
+def quorum_regained_time(history: History, since: float, until: float | None = None) -> float | None:
     """Return the time at which ZooKeeper regained its quorum after `since`, or None if the quorum was not lost and regained.
 
     The result is the start of the first poll that showed the quorum again. `until` is the time at which Spark had a leader again. Slow
@@ -287,7 +289,7 @@ def quorum_back(history: History, since: float, until: float | None = None) -> f
     return back
 
 
-def spans(samples: Sequence[Sample] | Sequence[Server]) -> list[tuple[float, float, str | None]]:
+def merge_into_state_spans(samples: Sequence[Sample] | Sequence[Server]) -> list[tuple[float, float, str | None]]:
     """Merge consecutive samples with the same state into adjacent (begin, end, state) spans. A state of None means no response."""
     found: list[tuple[float, float, str | None]] = []
     for sample in samples:

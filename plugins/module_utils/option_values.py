@@ -60,7 +60,7 @@ def as_list(value: Any) -> list[Any] | None:
     text = value.strip() if isinstance(value, str) else ""
     if text.startswith("[") and text.endswith("]"):
         # Ansible strips the quotes from a value on an INI host line. If the text is therefore not a valid literal, split it at commas.
-        parsed = _literal(text)
+        parsed = _parse_json_or_python_literal(text)
         value = parsed if isinstance(parsed, list) else [entry.strip().strip("'\"") for entry in text[1:-1].split(",")]
     elif text.startswith("[") and "]" not in text:
         return None  # This is a truncated list: Ansible cuts `-e name=["a", "b"]` at the space.
@@ -74,11 +74,11 @@ def as_dict(value: Any) -> dict[str, Any] | None:
     if value is None or value == "":
         return {}
     if isinstance(value, str) and value.lstrip().startswith("{"):
-        value = _literal(value.strip())
+        value = _parse_json_or_python_literal(value.strip())
     return dict(value) if isinstance(value, Mapping) else None
 
 
-def _literal(text: str) -> Any:
+def _parse_json_or_python_literal(text: str) -> Any:
     """Return the value of text in JSON or Python syntax, or None."""
     with contextlib.suppress(ValueError):
         return json.loads(text)
@@ -87,7 +87,7 @@ def _literal(text: str) -> Any:
     return None
 
 
-def typed(value: Any, kind: str) -> Any:
+def convert_to_type(value: Any, kind: str) -> Any:
     """Convert a value to ``kind``, which is a key of KINDS. Return None if that is impossible."""
     convert: Callable[[Any], Any] = {"bool": as_bool, "int": as_int, "float": as_float, "list": as_list, "dict": as_dict}[kind]
     return convert(value)

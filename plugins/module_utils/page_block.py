@@ -5,20 +5,20 @@ from __future__ import annotations
 END = "<!-- end -->"
 
 
-def mark(name: str, script: str) -> str:
+def section_start_marker(name: str, script: str) -> str:
     """Return the marker line that opens the named section. END closes it."""
     return f"<!-- {name}: written by scripts/{script} -->\n"
 
 
-def inside(page: str, name: str, script: str) -> str:
+def extract_section(page: str, name: str, script: str) -> str:
     """Return the current text of a section, or an empty string if the page lacks its opening marker."""
-    return page.partition(mark(name, script))[2].partition(END)[0]
+    return page.partition(section_start_marker(name, script))[2].partition(END)[0]
 
 
-def put(page: str, name: str, script: str, text: str) -> str:
+def replace_section(page: str, name: str, script: str, text: str) -> str:
     """Return the page with the section's text replaced. Raises ValueError if the page lacks the markers."""
-    before, begin, rest = page.partition(mark(name, script))
+    before, begin, rest = page.partition(section_start_marker(name, script))
     _old, end, after = rest.partition(END)
     if not begin or not end:
-        raise ValueError(f"the page has no markers for {name}: {mark(name, script).strip()} ... {END}")
+        raise ValueError(f"the page has no markers for {name}: {section_start_marker(name, script).strip()} ... {END}")
     return before + begin + text + end + after

@@ -5,18 +5,18 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import LISTEN, PROC, Socket, parse_tcp
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import LISTEN, PROC, Socket, parse_tcp_table
 
 #: The maximum number of bytes read from one file of a process.
 TEXT_LIMIT = 4 * 1024 * 1024
 
 
-def processes(proc: Path = PROC) -> list[Path]:
+def process_directories(proc: Path = PROC) -> list[Path]:
     """Return the directory of each process."""
     return sorted(proc.glob("[0-9]*"))
 
 
-def read(path: Path, limit: int = TEXT_LIMIT) -> bytes:
+def read_proc_file(path: Path, limit: int = TEXT_LIMIT) -> bytes:
     """Return a file's content. The result is empty if the process has exited, or if access is denied."""
     try:
         with path.open("rb") as file:
@@ -25,27 +25,27 @@ def read(path: Path, limit: int = TEXT_LIMIT) -> bytes:
         return b""
 
 
-def name(process: Path) -> str:
+def process_name(process: Path) -> str:
     """Return the name of a process, or an empty string."""
-    return read(process / "comm").decode(errors="replace").strip()
+    return read_proc_file(process / "comm").decode(errors="replace").strip()
 
 
-def cgroup(process: Path) -> str:
+def process_cgroup(process: Path) -> str:
     """Return a process's path in systemd's cgroup hierarchy. With cgroup v1, that hierarchy's line comes before the line of v2."""
-    found = re.search(r"(?m)^(?:\d+:name=systemd|0:):(.*)$", read(process / "cgroup").decode(errors="replace"))
+    found = re.search(r"(?m)^(?:\d+:name=systemd|0:):(.*)$", read_proc_file(process / "cgroup").decode(errors="replace"))
     return found[1] if found else ""
 
 
 def root_cgroup(proc: Path = PROC) -> str:
     """Return the prefix of the cgroups that this host's systemd manages. The prefix is empty outside a container."""
-    return re.sub(r"/(init\.scope)?$", "", cgroup(proc / "1"))
+    return re.sub(r"/(init\.scope)?$", "", process_cgroup(proc / "1"))
 
 
-def services(process: Path) -> list[str]:
+def process_service_units(process: Path) -> list[str]:
     """Return the systemd services that contain a process, with the innermost service last."""
-    return [part for part in cgroup(process).split("/") if part.endswith(".service")]
+    return [part for part in process_cgroup(process).split("/") if part.endswith(".service")]
 
 
-def listening(proc: Path = PROC) -> list[Socket]:
+def listening_sockets(proc: Path = PROC) -> list[Socket]:
     """Return the listening TCP sockets."""
-    return [socket for table in ("tcp", "tcp6") for socket in parse_tcp(read(proc / "net" / table, -1).decode(), LISTEN)]
+    return [socket for table in ("tcp", "tcp6") for socket in parse_tcp_table(read_proc_file(proc / "net" / table, -1).decode(), LISTEN)]

@@ -53,14 +53,14 @@ class Service:
     restart_effect: str = ""  # A sentence about what users notice when the service restarts.
 
     @property
-    def unit(self) -> str:
+    def main_unit(self) -> str:
         """The main unit."""
         return next(iter(self.units))
 
     @property
     def runtime_dir(self) -> str:
         """The RuntimeDirectory of the main unit."""
-        return f"/run/{self.unit.removesuffix('.service')}"
+        return f"/run/{self.main_unit.removesuffix('.service')}"
 
 
 @dataclass(frozen=True)
@@ -72,16 +72,16 @@ class Timer:
     runs: Callable[[Get], Any]
 
     @property
-    def units(self) -> tuple[str, str]:
+    def timer_and_service_units(self) -> tuple[str, str]:
         """Both units, in the order in which they stop."""
         return self.unit, self.service
 
 
-def _always(_get: Get) -> bool:
+def _always_true(_get: Get) -> bool:
     return True
 
 
-def _check(kind: str, port: str) -> Callable[[Get], dict[str, Any]]:
+def _build_health_check(kind: str, port: str) -> Callable[[Get], dict[str, Any]]:
     """Return a health probe of the host's address. The kind "port" only opens a TCP connection."""
     return lambda get: {"kind": kind, "address": get("cluster_address"), "port": get(port)}
 
@@ -92,7 +92,7 @@ ZOOKEEPER = Service(
     group="zookeeper",
     role="zookeeper",
     prefix="zookeeper_",
-    units={"zookeeper.service": _always},
+    units={"zookeeper.service": _always_true},
     ports=(
         Port(
             "zookeeper_client_port",
@@ -133,13 +133,13 @@ MASTER = Service(
     group="spark_masters",
     role="spark_master",
     prefix="spark_master_",
-    units={"spark-master.service": _always, "spark-latchkeeper.service": lambda get: get("spark_daemons") != "sparkd"},
+    units={"spark-master.service": _always_true, "spark-latchkeeper.service": lambda get: get("spark_daemons") != "sparkd"},
     ports=(
         Port("spark_master_port", "the master", "workers and applications", status_key="master", sources="spark", failover=True),
         Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus", sources="spark"),
         Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled", sources="spark"),
     ),
-    health=lambda get: _check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
+    health=lambda get: _build_health_check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
     stop_order=50,
     elected=True,
     conf_files={"latchkeeper.json": "the variables of the spark_master role"},
@@ -150,12 +150,12 @@ WORKER = Service(
     group="spark_workers",
     role="spark_worker",
     prefix="spark_worker_",
-    units={"spark-worker.service": _always},
+    units={"spark-worker.service": _always_true},
     ports=(
         Port("spark_worker_port", "the worker", "Apache masters and the executors of Apache workers; none with sparkd"),
         Port("spark_worker_webui_port", "the worker's web UI", "masters, browsers and Prometheus", sources="masters"),
     ),
-    health=_check("worker", "spark_worker_webui_port"),
+    health=_build_health_check("worker", "spark_worker_webui_port"),
     stop_order=30,
 )
 #: The services that need only a generic health check. Apache's Worker runs the shuffle service in its own process.
@@ -189,7 +189,7 @@ AUXILIARY = (
         group="spark_history",
         role="spark_history",
         prefix="spark_history_",
-        units={"spark-history.service": _always},
+        units={"spark-history.service": _always_true},
         ports=[
             Port(
                 "spark_history_port",
@@ -199,7 +199,7 @@ AUXILIARY = (
                 sources="masters",
             )
         ],
-        health=_check("port", "spark_history_port"),
+        health=_build_health_check("port", "spark_history_port"),
         stop_order=20,
         heap="spark_history_memory",
         restart_effect="The history server is unavailable during a restart.",
@@ -211,7 +211,7 @@ AUXILIARY = (
         group="spark_connect",
         role="spark_connect",
         prefix="spark_connect_",
-        units={"spark-connect.service": _always, "spark-connect-tls.service": lambda get: as_bool(get("cluster_secure"))},
+        units={"spark-connect.service": _always_true, "spark-connect-tls.service": lambda get: as_bool(get("cluster_secure"))},
         ports=(
             Port("spark_connect_port", "the Connect server", "Spark Connect clients, through the load balancer", status_key="connect"),
             Port("spark_connect_local_port", "the Connect server's loopback listener", enabled_by="cluster_secure"),
@@ -229,14 +229,14 @@ SPARK_SERVICES = (MASTER, WORKER, *AUXILIARY)
 SERVICES = {service.name: service for service in (ZOOKEEPER, *SPARK_SERVICES)}
 STOP_ORDER = sorted(SERVICES.values(), key=lambda service: service.stop_order)
 UNITS = tuple(unit for service in SERVICES.values() for unit in service.units)
-#: The units of the launcher, which are part of a worker if `has_launcher` is true. The socket is first.
+#: The units of the launcher, which are part of a worker if `uses_job_launcher` is true. The socket is first.
 LAUNCHER_UNITS = ("spark-launcher.socket", "spark-launcher@.service", "spark_jobs.slice")
 BACKUP_TIMER = Timer("spark-backup.timer", "spark-backup.service", lambda get: as_bool(get("spark_backup_timer")) and supports_backups(get))
 HEARTBEAT_TIMER = Timer(
     "spark-heartbeat.timer", "spark-heartbeat.service", lambda get: get("monitoring_heartbeat_url") or get("monitoring_schedule_heartbeats")
 )
 TIMERS = (BACKUP_TIMER, HEARTBEAT_TIMER)
-TIMER_UNITS = tuple(unit for timer in TIMERS for unit in timer.units)
+TIMER_UNITS = tuple(unit for timer in TIMERS for unit in timer.timer_and_service_units)
 SERVICE_GROUPS = tuple(dict.fromkeys(service.group for service in SERVICES.values()))
 #: The groups whose hosts have Spark installed. The hosts of spark_clients run no service.
 SPARK_GROUPS = tuple(dict.fromkeys((MASTER.group, WORKER.group, "spark_clients", *(service.group for service in AUXILIARY))))
@@ -247,17 +247,17 @@ JOB_GROUPS = (WORKER.group, "spark_connect")
 NON_WORKER_GROUPS = tuple(group for group in dict.fromkeys((MASTER.group, *SERVICE_GROUPS)) if group != WORKER.group)
 
 
-def services_of(groups: Collection[str], get: Get) -> list[Service]:
+def host_services(groups: Collection[str], get: Get) -> list[Service]:
     """Return the services of a host's groups. The roles do not manage the group zookeeper if zookeeper_external is set."""
     return [each for each in SERVICES.values() if each.group in groups and not (each is ZOOKEEPER and get("zookeeper_external"))]
 
 
-def units_of(groups: Collection[str], get: Get) -> list[str]:
+def host_units(groups: Collection[str], get: Get) -> list[str]:
     """Return the units that a host runs."""
-    return [unit for service in services_of(groups, get) for unit, runs in service.units.items() if runs(get)]
+    return [unit for service in host_services(groups, get) for unit, runs in service.units.items() if runs(get)]
 
 
-def timers_of(groups: Collection[str], get: Get) -> list[Timer]:
+def host_timers(groups: Collection[str], get: Get) -> list[Timer]:
     """Return the timers that a host has."""
     return [timer for timer in TIMERS if MASTER.group in groups and timer.runs(get)]
 
@@ -267,35 +267,35 @@ def supports_backups(get: Get) -> bool:
     return get("spark_daemons") == "sparkd" and get("spark_recovery_mode") in ("ZOOKEEPER", "FILESYSTEM")
 
 
-def restart_effect(unit: str) -> str:
+def describe_restart_effect(unit: str) -> str:
     """Return a sentence about what users notice when a unit restarts, or an empty string."""
-    return next((service.restart_effect for service in SERVICES.values() if service.unit == unit), "")
+    return next((service.restart_effect for service in SERVICES.values() if service.main_unit == unit), "")
 
 
-def has_launcher(get: Get) -> bool:
+def uses_job_launcher(get: Get) -> bool:
     """Return whether a worker starts each driver and executor in a systemd unit of its own."""
     return get("spark_daemons") == "sparkd" and any(as_bool(get(name)) for name in ("spark_job_limits", "spark_separate_users"))
 
 
-def enabled(port: Port, get: Get) -> bool:
+def is_port_enabled(port: Port, get: Get) -> bool:
     """Return whether a host's variables turn a listener on."""
     return not port.enabled_by or bool(as_bool(get(port.enabled_by)))
 
 
-def listeners(groups: Collection[str], get: Get) -> list[tuple[int, Port, Service]]:
+def host_listening_ports(groups: Collection[str], get: Get) -> list[tuple[int, Port, Service]]:
     """Return the number, the declaration and the service of each listener on a host. Ports that the system assigns are omitted."""
     result = []
-    for service in services_of(groups, get):
+    for service in host_services(groups, get):
         for port in service.ports:
             number = as_int(get(port.variable))
             if number == 0 and port.variable == "spark_worker_port" and as_bool(get("cluster_secure")):
                 number = SECURE_WORKER_PORT
-            if enabled(port, get) and number is not None and 1 <= number <= 65535:
+            if is_port_enabled(port, get) and number is not None and 1 <= number <= 65535:
                 result.append((number, port, service))
     return result
 
 
-def port_table(defaults: Mapping[str, Any]) -> str:
+def format_port_table(defaults: Mapping[str, Any]) -> str:
     """Return the manual's port table as Markdown. `defaults` has the content of roles/cluster/defaults/main.yml."""
     rows = ["| port | variable | clients |", "|---|---|---|"]
     for port in (port for service in (*SPARK_SERVICES, ZOOKEEPER) for port in service.ports if port.clients):
@@ -305,7 +305,7 @@ def port_table(defaults: Mapping[str, Any]) -> str:
     return "\n".join(rows) + "\n"
 
 
-def daemon_kind(command_line: Sequence[bytes]) -> str:
+def detect_daemon_implementation(command_line: Sequence[bytes]) -> str:
     """Return the daemon implementation of a command line: "apache", "sparkd", or an empty string for any other process."""
     if any(argument.startswith((b"org.apache.spark.deploy.master.", b"org.apache.spark.deploy.worker.")) for argument in command_line):
         return "apache"

@@ -54,13 +54,13 @@ SHARED: frozenset[PurePath] = frozenset(
 DISKS: frozenset[PurePath] = frozenset(map(Path, ["/data", "/mnt", "/srv"]))
 
 
-def shared(path: Path) -> bool:
+def is_protected_from_removal(path: Path) -> bool:
     """Return whether a path must not be removed, because it is relative or resolves to a system or home directory."""
     real = Path(os.path.realpath(path))
     return not path.is_absolute() or (not path.is_symlink() and (real in SHARED or real == Path("/") or real.parent == Path("/home")))
 
 
-def of_the_system(path: Path) -> bool:
+def is_system_directory(path: Path) -> bool:
     """Return whether a path is a system directory whose owner and mode must not be changed."""
     real = Path(os.path.realpath(path))
     return (real in SHARED or real == Path("/")) and real not in DISKS

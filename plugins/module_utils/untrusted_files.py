@@ -33,7 +33,7 @@ class UntrustedError(PermissionError):
         return f"{self.filename} {self.strerror}"
 
 
-def credentials(owner: pwd.struct_passwd) -> dict[str, Any]:
+def subprocess_user_arguments(owner: pwd.struct_passwd) -> dict[str, Any]:
     """Return the arguments of `subprocess.run` with which root runs a command as a user. Other callers get no arguments."""
     if os.geteuid() != 0:
         return {}
@@ -41,7 +41,7 @@ def credentials(owner: pwd.struct_passwd) -> dict[str, Any]:
 
 
 @contextmanager
-def acting_as(owner: pwd.struct_passwd | None) -> Iterator[None]:
+def switch_effective_user(owner: pwd.struct_passwd | None) -> Iterator[None]:
     """Temporarily switch from root to a user's uid and groups. Every access to a home directory needs this.
 
     Root cannot enter a private home on NFS with root_squash. In addition, the user's symlinks then cannot expose root's files.
@@ -61,7 +61,7 @@ def acting_as(owner: pwd.struct_passwd | None) -> Iterator[None]:
         os.setgroups(groups)
 
 
-def is_trusted(status: os.stat_result) -> bool:
+def has_trusted_owner(status: os.stat_result) -> bool:
     """Return whether root, or the user that runs this code, owns a file."""
     return status.st_uid in (0, os.geteuid())
 
@@ -74,7 +74,7 @@ def require_trusted_link(link: Path, target: str, uid: int) -> None:
 
 
 @contextmanager
-def open_entry(name: str, flags: int, parent: int | None) -> Iterator[int]:
+def open_without_following_links(name: str, flags: int, parent: int | None) -> Iterator[int]:
     """Open an entry of a directory without following a symlink."""
     descriptor = os.open(name, flags | os.O_NOFOLLOW, 0o600, dir_fd=parent)
     try:
@@ -98,7 +98,7 @@ def open_directory(path: Path, create: bool = False, create_targets: bool = Fals
             if may_create and not os.path.lexists(reached / name):
                 with suppress(FileExistsError):
                     os.mkdir(name, 0o755, dir_fd=parent)
-            entry = stack.enter_context(open_entry(name, os.O_PATH, parent))
+            entry = stack.enter_context(open_without_following_links(name, os.O_PATH, parent))
             found = os.fstat(entry)
             if not stat.S_ISLNK(found.st_mode):
                 reached, parent = reached / name, entry
@@ -108,7 +108,7 @@ def open_directory(path: Path, create: bool = False, create_targets: bool = Fals
             if links > _MAX_LINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP))
             pending[:0] = [(part, create_targets) for part in Path(target).parts]
-        yield stack.enter_context(open_entry(".", os.O_PATH, parent))
+        yield stack.enter_context(open_without_following_links(".", os.O_PATH, parent))
 
 
 def open_file(path: Path, mode: str = "rb", root_only: bool = False, fixed_links: bool = False) -> BinaryIO:
@@ -120,24 +120,26 @@ def open_file(path: Path, mode: str = "rb", root_only: bool = False, fixed_links
     for _ in range(_MAX_LINKS):
         with open_directory(path.parent) as parent:
             directory = os.fstat(parent)
-            if root_only and not is_trusted(directory):
+            if root_only and not has_trusted_owner(directory):
                 raise UntrustedError(path.parent, "does not belong to root")
             found = os.stat(path.name, dir_fd=parent, follow_symlinks=False)
-            is_fixed = is_trusted(found) and is_trusted(directory) and not directory.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+            is_fixed = has_trusted_owner(found) and has_trusted_owner(directory) and not directory.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
             if stat.S_ISLNK(found.st_mode) and fixed_links and is_fixed:
                 path = path.parent / os.readlink(path.name, dir_fd=parent)
                 continue
-            _require_regular(path, found, root_only)
-            with open_entry(path.name, (os.O_RDONLY if mode == "rb" else os.O_RDWR) | os.O_NONBLOCK, parent) as descriptor:
-                _require_regular(path, os.fstat(descriptor), root_only)  # The name may have been replaced since the first check.
+            _require_regular_file(path, found, root_only)
+            with open_without_following_links(
+                path.name, (os.O_RDONLY if mode == "rb" else os.O_RDWR) | os.O_NONBLOCK, parent
+            ) as descriptor:
+                _require_regular_file(path, os.fstat(descriptor), root_only)  # The name may have been replaced since the first check.
                 return cast("BinaryIO", os.fdopen(os.dup(descriptor), mode))
     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), str(path))
 
 
-def _require_regular(path: Path, found: os.stat_result, root_only: bool) -> None:
+def _require_regular_file(path: Path, found: os.stat_result, root_only: bool) -> None:
     if not stat.S_ISREG(found.st_mode):
         raise UntrustedError(path, "is not a regular file")
-    if root_only and not is_trusted(found):
+    if root_only and not has_trusted_owner(found):
         raise UntrustedError(path, "does not belong to root")
 
 
@@ -150,7 +152,7 @@ def read_bytes(path: Path, limit: int = LIMIT) -> bytes:
         return file.read(size)
 
 
-def text_or_empty(path: Path | str, errors: str = "replace") -> str:
+def read_text_or_empty(path: Path | str, errors: str = "replace") -> str:
     """Return the text of a regular file, or an empty string if `read_bytes` fails."""
     try:
         return read_bytes(Path(path)).decode("utf-8", errors)
@@ -158,7 +160,7 @@ def text_or_empty(path: Path | str, errors: str = "replace") -> str:
         return ""
 
 
-def remove(path: Path) -> None:
+def remove_path(path: Path) -> None:
     """Remove a file, a symlink, or a directory with its content. Raises OSError."""
     with open_directory(path.parent) as parent:
         if stat.S_ISDIR(os.stat(path.name, dir_fd=parent, follow_symlinks=False).st_mode):

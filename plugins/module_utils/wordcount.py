@@ -41,7 +41,7 @@ def count_lines(text: str) -> int:
     return plain.count("\n") + (0 if plain.endswith("\n") or not plain else 1)
 
 
-def differences(expected: Mapping[str, int], counted: Mapping[str, int], limit: int = 10) -> list[str]:
+def describe_count_differences(expected: Mapping[str, int], counted: Mapping[str, int], limit: int = 10) -> list[str]:
     """Return a message for each of the first ``limit`` words, in alphabetical order, whose counts differ."""
     words = sorted(word for word in {*expected, *counted} if expected.get(word, 0) != counted.get(word, 0))
     lines = [f"{word!r}: Spark counted {counted.get(word, 0)}, expected {expected.get(word, 0)}" for word in words[:limit]]
@@ -50,19 +50,19 @@ def differences(expected: Mapping[str, int], counted: Mapping[str, int], limit: 
     return lines
 
 
-def top(counts: Mapping[str, int], number: int = 10) -> list[tuple[str, int]]:
+def most_frequent_words(counts: Mapping[str, int], number: int = 10) -> list[tuple[str, int]]:
     """Return the most frequent words, ties in alphabetical order."""
     return sorted(counts.items(), key=lambda item: (-item[1], item[0]))[:number]
 
 
-def judge(text: str, result: Mapping[str, Any]) -> list[str]:
+def validate_spark_result(text: str, result: Mapping[str, Any]) -> list[str]:
     """Return the errors in Spark's result for the text, including a malformed result. The list is empty if the result is correct."""
     counts, lines = result.get("counts"), result.get("lines")
     if not isinstance(counts, dict):
         return ["the result has no counts"]
     if not count_words(text):
         return ["the text has no words to count; set wordcount_text to another file"]
-    wrong = differences(count_words(text), counts)
+    wrong = describe_count_differences(count_words(text), counts)
     if lines != count_lines(text):
         wrong.append(f"Spark read {lines} lines, the text has {count_lines(text)}")
     if not result.get("hosts"):

@@ -10,9 +10,9 @@ from pathlib import Path
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     fetch_into_cache,
-    file_name,
-    public_url,
-    sealed,
+    read_valid_cache_record,
+    strip_url_secrets,
+    url_file_name,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
@@ -91,14 +91,14 @@ def main() -> None:
     )
     params = dict(module.params)
     # Remove passwords from the URLs, because Ansible includes the module's parameters in the result.
-    module.params["urls"] = [public_url(url) for url in params["urls"]]
+    module.params["urls"] = [strip_url_secrets(url) for url in params["urls"]]
     try:
         if not params["urls"]:
             raise ArtifactError("No URL is given: the list of mirrors is empty.")
         cache = Path(params["cache_dir"])
-        path = cache / file_name(params["urls"][0])
-        if module.check_mode and not sealed(path):
-            module.exit_json(changed=True, name=path.name, path=str(path), msg=f"would download {public_url(params['urls'][0])}")
+        path = cache / url_file_name(params["urls"][0])
+        if module.check_mode and not read_valid_cache_record(path):
+            module.exit_json(changed=True, name=path.name, path=str(path), msg=f"would download {strip_url_secrets(params['urls'][0])}")
         changed, path, sha256 = fetch_into_cache(
             cache, params["urls"], params["checksum"], params["checksum_suffix"], params["timeout"], bundle=params["bundle"] or ""
         )

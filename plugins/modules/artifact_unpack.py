@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import UnpackError, place
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import UnpackError, install_archive
 
 DOCUMENTATION = r"""
 module: artifact_unpack
@@ -71,7 +71,7 @@ def main() -> None:
         supports_check_mode=True,
     )
     try:
-        module.exit_json(**place(module.params, module.check_mode))
+        module.exit_json(**install_archive(module.params, module.check_mode))
     except (UnpackError, OSError) as error:
         module.fail_json(msg=f"{module.params['dest']} was not unpacked: {error}")
 

@@ -60,7 +60,7 @@ running:
 """
 
 
-def read(directory: str, suffix: str) -> dict[str, str]:
+def read_ca_files(directory: str, suffix: str) -> dict[str, str]:
     """Return the text of the existing files by kind of CA. Raises OSError."""
     paths = {kind: Path(directory, kind + suffix) for kind in ("web", "zookeeper")}
     return {kind: path.read_text(encoding="latin-1") for kind, path in paths.items() if path.exists()}
@@ -76,7 +76,7 @@ def main() -> None:
     units, systemctl = module.params["units"], module.get_bin_path("systemctl")
     running = bool(units and systemctl) and module.run_command([systemctl, "is-active", "--quiet", *units])[0] == 0
     try:
-        stored, trusted = read(module.params["ca_dir"], ".pem"), read(module.params["access_dir"], "-ca.pem")
+        stored, trusted = read_ca_files(module.params["ca_dir"], ".pem"), read_ca_files(module.params["access_dir"], "-ca.pem")
     except OSError as error:
         module.fail_json(msg=f"{error.filename} cannot be read: {error.strerror}")
     module.exit_json(changed=False, stored=stored, trusted=trusted, running=running)

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import share
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import grant_group_access
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
 DOCUMENTATION = r"""
@@ -92,7 +92,7 @@ rewritten:
 CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\n?")
 
 
-def public_content(path: Path) -> dict[str, Any]:
+def read_public_certificates(path: Path) -> dict[str, Any]:
     """Return a file's certificates, and whether the file contains the matching key."""
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(path, password="")
@@ -117,16 +117,16 @@ def set_permissions(path: Path, group: str, mode: int, check: bool, readers: Seq
         path.chmod(mode)
     if more:
         with path.open("rb") as file:
-            differs |= share(file.fileno(), mode, more, check)
+            differs |= grant_group_access(file.fileno(), mode, more, check)
     return differs
 
 
-def replace(path: Path, content: bytes, group: str, mode: int, readers: Sequence[str] = ()) -> None:
+def replace_file_atomically(path: Path, content: bytes, group: str, mode: int, readers: Sequence[str] = ()) -> None:
     """Replace a file atomically. Raises OSError, KeyError."""
     atomic_files.write(path, content, 0o600, durable=True, prepare=lambda new: set_permissions(new, group, mode, False, readers))
 
 
-def apply(params: Mapping[str, Any], check: bool) -> tuple[list[dict[str, str]], list[str]]:
+def write_directories_and_files(params: Mapping[str, Any], check: bool) -> tuple[list[dict[str, str]], list[str]]:
     """Create the directories and write the files. Return the diff and the rewritten files. Raises OSError, KeyError."""
     changes, rewritten = [], []
     os.umask(0o022)  # New parent directories must not inherit a stricter umask from the host.
@@ -140,7 +140,7 @@ def apply(params: Mapping[str, Any], check: bool) -> tuple[list[dict[str, str]],
         content = None if entry["content"] is None else base64.b64decode(entry["content"])
         if content is not None and not (path.is_file() and path.read_bytes() == content):
             if not check:
-                replace(path, content, entry["group"], mode, entry["readers"])
+                replace_file_atomically(path, content, entry["group"], mode, entry["readers"])
             rewritten.append(str(path))
             changes.append((str(path), f"{entry['summary']} ({permissions})"))
         elif set_permissions(path, entry["group"], mode, check, entry["readers"]):
@@ -167,8 +167,10 @@ def main() -> None:
         supports_check_mode=True,
     )
     try:
-        files = {str(path): public_content(path) for path in map(Path, module.params["read"]) if path.is_file() and path.stat().st_size}
-        diff, rewritten = apply(module.params, module.check_mode)
+        files = {
+            str(path): read_public_certificates(path) for path in map(Path, module.params["read"]) if path.is_file() and path.stat().st_size
+        }
+        diff, rewritten = write_directories_and_files(module.params, module.check_mode)
     except OSError as error:
         module.fail_json(msg=f"The certificate files cannot be read or written: {error}", invocation={})
     except KeyError as error:

@@ -74,9 +74,9 @@ def main() -> None:
     for home in module.params["homes"]:
         new_jars = any(path.startswith(f"{home}/") and path.endswith(".jar") for path in module.params["changed_paths"])
         try:
-            if (module.check_mode and new_jars) or not archive_build.is_usable(java, home, conf_dir):
+            if (module.check_mode and new_jars) or not archive_build.has_usable_archive(java, home, conf_dir):
                 if not module.check_mode:
-                    archive_build.build(java, home, conf_dir, module.params["python"])
+                    archive_build.build_class_archive(java, home, conf_dir, module.params["python"])
                 built.append(home)
         except archive_build.BuildError as error:
             module.warn(

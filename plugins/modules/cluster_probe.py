@@ -149,15 +149,15 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe as connect_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import directories_on_missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import journal, standby
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_replaced_java, is_outdated
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import read_command_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_outdated_config, has_replaced_java
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import detect_daemon_implementation
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive, health_metrics
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe, security_probe, suspensions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
 UNIT_PROPERTIES = (
@@ -177,7 +177,7 @@ MIN_RESTARTS = 2
 RECENT_START_S = 60
 
 
-def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http", latchkeeper: Sequence[str] = ()) -> dict[str, Any]:
+def query_master(address: str, port: int, timeout_s: float, scheme: str = "http", latchkeeper: Sequence[str] = ()) -> dict[str, Any]:
     """Return the master's state, or the error of the query."""
     endpoint = pages.join_endpoint(address, port)
     result: dict[str, Any] = {"web_url": f"{scheme}://{endpoint}", "error": None}
@@ -188,7 +188,7 @@ def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http", 
     return {
         **result,
         "status": page.status,
-        "not_ready": standby.problem(endpoint, timeout_s, latchkeeper) if page.status == "STANDBY" else "",
+        "not_ready": standby.find_takeover_problem(endpoint, timeout_s, latchkeeper) if page.status == "STANDBY" else "",
         "url": page.url,
         "workers": [asdict(worker) for worker in page.workers],
         "apps": [asdict(app) for app in page.active_apps],
@@ -201,54 +201,54 @@ def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http", 
     }
 
 
-def ask_metrics(address: str, port: int, timeout_s: float) -> str:
+def query_metrics(address: str, port: int, timeout_s: float) -> str:
     """Return a daemon's metrics, or an empty string if the query fails."""
     try:
-        return pages.fetch(pages.join_endpoint(address, port), "/metrics", timeout_s).decode(errors="replace")
+        return pages.fetch_body(pages.join_endpoint(address, port), "/metrics", timeout_s).decode(errors="replace")
     except pages.PageError:
         return ""
 
 
-def ask_worker(address: str, port: int, timeout_s: float, scheme: str = "http") -> dict[str, Any]:
+def query_worker(address: str, port: int, timeout_s: float, scheme: str = "http") -> dict[str, Any]:
     """Return the worker's state, or the error of the query."""
     endpoint = pages.join_endpoint(address, port)
     result: dict[str, Any] = {"web_url": f"{scheme}://{endpoint}", "error": None}
     try:
-        return {**result, **asdict(pages.read_worker(endpoint, timeout_s))}
+        return {**result, **asdict(pages.fetch_worker_status(endpoint, timeout_s))}
     except pages.PageError as error:
         return {**result, "error": str(error)}
 
 
-def ask_zookeeper(address: str, port: int, timeout_s: float) -> dict[str, Any]:
+def query_zookeeper(address: str, port: int, timeout_s: float) -> dict[str, Any]:
     """Return a ZooKeeper server's mode and followers, or the error of the query. ``allowed`` is false if the server rejects srvr."""
     result: dict[str, Any] = {"endpoint": pages.join_endpoint(address, port), "error": None, "allowed": True, "serving": False}
     try:
-        server = fourletter.srvr(address, port, timeout_s)
+        server = fourletter.query_srvr(address, port, timeout_s)
     except fourletter.NotAllowed as error:
         return {**result, "error": str(error), "allowed": False}
     except fourletter.FourLetterError as error:
         return {**result, "error": str(error), "looking": isinstance(error, fourletter.NotServing)}
     answer = {**result, "serving": True, "mode": server.mode, "version": server.version, "synced_followers": None}
     try:
-        monitor = fourletter.mntr(address, port, timeout_s)
+        monitor = fourletter.query_mntr(address, port, timeout_s)
     except fourletter.FourLetterError:
         return answer
     return {**answer, "synced_followers": monitor.synced_followers, "quorum_size": monitor.quorum_size}
 
 
-def ask_connect(check: dict[str, Any], timeout_s: float) -> dict[str, Any]:
+def query_connect_server(check: dict[str, Any], timeout_s: float) -> dict[str, Any]:
     """Return the Connect server's URL, why it cannot open a session (``error``), and whether it opens one without the token (``open``)."""
     server = (check["address"], int(check["port"]), check["ca_file"])
     timeout_s = max(timeout_s, connect_probe.TIMEOUT_S)
-    error = connect_probe.problem(*server, check["token_file"], timeout_s)
+    error = connect_probe.find_readiness_problem(*server, check["token_file"], timeout_s)
     return {
         "url": f"sc://{pages.join_endpoint(*server[:2])}{'/;use_ssl=true' if check['ca_file'] else ''}",
         "error": error or None,
-        "open": bool(check["ca_file"]) and not error and not connect_probe.problem(*server, "", timeout_s),
+        "open": bool(check["ca_file"]) and not error and not connect_probe.find_readiness_problem(*server, "", timeout_s),
     }
 
 
-def parse_units(text: str, arguments: Callable[[int], list[bytes]] = command_line) -> dict[str, dict[str, Any]]:
+def parse_units(text: str, arguments: Callable[[int], list[bytes]] = read_command_line) -> dict[str, dict[str, Any]]:
     """Return each unit's state from the output of ``systemctl show``, in which blank lines separate the units.
 
     ``daemons`` is the daemon implementation of the unit's main process, or empty if that process is not a master or worker.
@@ -265,13 +265,13 @@ def parse_units(text: str, arguments: Callable[[int], list[bytes]] = command_lin
                 "result": values.get("Result", ""),
                 "says": values.get("StatusText", ""),
                 "restarts": int(values["NRestarts"]) if values.get("NRestarts", "").isdigit() else 0,
-                "daemons": daemon_kind(arguments(int(values["MainPID"]) if values.get("MainPID", "").isdigit() else 0)),
-                "restarting": is_restarting(values, time.monotonic()),
+                "daemons": detect_daemon_implementation(arguments(int(values["MainPID"]) if values.get("MainPID", "").isdigit() else 0)),
+                "restarting": is_in_restart_loop(values, time.monotonic()),
             }
     return units
 
 
-def is_restarting(values: Mapping[str, str], now_s: float) -> bool:
+def is_in_restart_loop(values: Mapping[str, str], now_s: float) -> bool:
     """Return whether a unit's properties show repeated restarts that continue. `now_s` is the time of the monotonic clock."""
     restarts = values.get("NRestarts", "")
     started_us = values.get("ExecMainStartTimestampMonotonic", "")
@@ -283,14 +283,15 @@ def is_restarting(values: Mapping[str, str], now_s: float) -> bool:
     return started_us.isdigit() and now_s - int(started_us) / 1e6 < RECENT_START_S
 
 
-def with_errors(units: dict[str, dict[str, Any]], masked_directories: Sequence[str]) -> dict[str, dict[str, Any]]:
+def add_journal_errors(units: dict[str, dict[str, Any]], masked_directories: Sequence[str]) -> dict[str, dict[str, Any]]:
     """Add the `error` of each unit that keeps restarting. It is empty if this user cannot read the journal."""
     return {
-        name: unit | {"error": journal.last_error(name, masked_directories)} if unit["restarting"] else unit for name, unit in units.items()
+        name: unit | {"error": journal.read_last_error(name, masked_directories)} if unit["restarting"] else unit
+        for name, unit in units.items()
     }
 
 
-def ask_units(names: list[str], timeout_s: float) -> dict[str, dict[str, Any]]:
+def query_unit_states(names: list[str], timeout_s: float) -> dict[str, dict[str, Any]]:
     """Return each unit's state, or an empty mapping if systemctl is unavailable."""
     if not names:
         return {}
@@ -302,7 +303,7 @@ def ask_units(names: list[str], timeout_s: float) -> dict[str, dict[str, Any]]:
     return parse_units(done.stdout)
 
 
-def ask_event_log(mark: str, defaults: str, timeout_s: float) -> dict[str, bool] | None:
+def check_event_logging(mark: str, defaults: str, timeout_s: float) -> dict[str, bool] | None:
     """Return whether the event log directory is mounted (``here``) and whether event logging is enabled (``on``).
 
     Return None if spark-defaults.conf disables event logging. Also return None if this user may not read that file, which is
@@ -335,7 +336,7 @@ def python_version(python: str, timeout_s: float) -> str:
 
 def java_version(home: str) -> str:
     """Return the major version of a JRE, or an empty string if it has no readable release file."""
-    release = text_or_empty(os.path.realpath(f"{home}/release"))
+    release = read_text_or_empty(os.path.realpath(f"{home}/release"))
     found = re.search(r'^JAVA_VERSION="(\d+)', release, re.MULTILINE)
     return found[1] if found else ""
 
@@ -365,19 +366,19 @@ def start_queries(pool: ThreadPoolExecutor, params: dict[str, Any]) -> dict[str,
     scheme = "https" if params["secure"] else "http"
     queries: dict[str, Future[Any]] = {
         "network": pool.submit(network_probe.probe_names_and_listeners, address, [peer for peer in params["peers"] if peer], timeout_s),
-        "units": pool.submit(ask_units, params["units"], timeout_s),
+        "units": pool.submit(query_unit_states, params["units"], timeout_s),
         "exposed": pool.submit(security_probe.find_unprotected_services, address, params["protected_ports"], timeout_s),
     }
     if params["master_port"]:
-        queries["master"] = pool.submit(ask_master, address, params["master_port"], timeout_s, scheme, params["latchkeeper"])
-        queries["metrics"] = pool.submit(ask_metrics, address, params["master_port"], timeout_s)
+        queries["master"] = pool.submit(query_master, address, params["master_port"], timeout_s, scheme, params["latchkeeper"])
+        queries["metrics"] = pool.submit(query_metrics, address, params["master_port"], timeout_s)
     if params["worker_port"]:
-        queries["worker"] = pool.submit(ask_worker, address, params["worker_port"], timeout_s, scheme)
-        queries["worker_metrics"] = pool.submit(ask_metrics, address, params["worker_port"], timeout_s)
+        queries["worker"] = pool.submit(query_worker, address, params["worker_port"], timeout_s, scheme)
+        queries["worker_metrics"] = pool.submit(query_metrics, address, params["worker_port"], timeout_s)
     if params["zookeeper_port"]:
-        queries["zookeeper"] = pool.submit(ask_zookeeper, address, params["zookeeper_port"], timeout_s)
+        queries["zookeeper"] = pool.submit(query_zookeeper, address, params["zookeeper_port"], timeout_s)
     if params["connect"]:
-        queries["connect"] = pool.submit(ask_connect, params["connect"], timeout_s)
+        queries["connect"] = pool.submit(query_connect_server, params["connect"], timeout_s)
     return queries
 
 
@@ -388,9 +389,9 @@ def inspect_installation(params: dict[str, Any]) -> dict[str, Any]:
         "extra_pythons": {version: python_version(path, params["timeout_s"]) for version, path in params["extra_pythons"].items()},
         "java": java_version(params["java_home"]) if params["java_home"] else "",
         "verification": verification_problems(RECORD) if params["python"] else [],
-        "deployment": record_file.read(),
-        "missing_disks": sorted(set(missing_disks().values())) if params["worker_port"] else [],
-        "stale_archive": bool(params["spark_home"]) and class_archive.is_stale(params["spark_home"]),
+        "deployment": record_file.read_record(),
+        "missing_disks": sorted(set(directories_on_missing_disks().values())) if params["worker_port"] else [],
+        "stale_archive": bool(params["spark_home"]) and class_archive.is_archive_stale(params["spark_home"]),
     }
 
 
@@ -398,7 +399,7 @@ def find_pending_restarts(units: dict[str, dict[str, Any]]) -> dict[str, list[st
     """Return the active units whose files or whose Java have changed since their start."""
     active_units = [name for name, unit in units.items() if unit["active"] == "active"]
     return {
-        "outdated": [name for name in active_units if is_outdated(name)],
+        "outdated": [name for name in active_units if has_outdated_config(name)],
         "replaced_java": [name for name in active_units if has_replaced_java(name)],
     }
 
@@ -408,19 +409,19 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
     timeout_s = params["timeout_s"]
     with ThreadPoolExecutor(max_workers=9 + len(external)) as pool:
         queries = start_queries(pool, params)
-        external_queries = [pool.submit(ask_zookeeper, host, port, timeout_s) for host, port in external]
+        external_queries = [pool.submit(query_zookeeper, host, port, timeout_s) for host, port in external]
         installation = inspect_installation(params)
     responses = {name: query.result() for name, query in queries.items()}
     metrics = responses.get("metrics")
-    master_health = health_metrics.parse(metrics or "")
-    worker_health = health_metrics.parse(responses.get("worker_metrics", ""))
+    master_health = health_metrics.parse_health_metrics(metrics or "")
+    worker_health = health_metrics.parse_health_metrics(responses.get("worker_metrics", ""))
     return {
         "address": params["address"],
         **installation,
         "ports": {service: int(port) for service, port in params["ports"].items() if int(port)},
         "connections": params["connections"],
         "network": responses["network"],
-        "units": with_errors(responses["units"], params["masked_directories"]),
+        "units": add_journal_errors(responses["units"], params["masked_directories"]),
         "master": responses.get("master"),
         # A user without sudo cannot read the master's state directory, so the backups' times come from the metrics.
         "last_backup": master_health["last_backup"],
@@ -440,7 +441,9 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "unrotated": security_probe.find_unrotated_secrets(time.time()),
         "shared_secrets": security_probe.find_unrotated_secrets(time.time(), security_probe.SHARED_SECRETS_FILE),
         **find_pending_restarts(responses["units"]),
-        "event_log": ask_event_log(params["event_log_mark"], params["spark_defaults"], timeout_s) if params["event_log_mark"] else None,
+        "event_log": check_event_logging(params["event_log_mark"], params["spark_defaults"], timeout_s)
+        if params["event_log_mark"]
+        else None,
     }
 
 

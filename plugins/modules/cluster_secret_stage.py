@@ -70,12 +70,12 @@ REQUEST_TIMEOUT_S = 3.0
 SHOWN = 5
 
 
-def read_reports(endpoints: Sequence[str]) -> dict[str, dict[str, Any] | None]:
+def fetch_rotation_reports(endpoints: Sequence[str]) -> dict[str, dict[str, Any] | None]:
     """Return the report of each master that responds. The report is None if the master does not provide one."""
     reports: dict[str, dict[str, Any] | None] = {}
     for endpoint in endpoints:
         try:
-            response = pages.get(endpoint, REPORT_PATH, REQUEST_TIMEOUT_S)
+            response = pages.get_with_host_credentials(endpoint, REPORT_PATH, REQUEST_TIMEOUT_S)
             reports[endpoint] = json.loads(response.body) if response.status == HTTPStatus.OK else None
         except pages.PageError:
             continue
@@ -98,7 +98,9 @@ def main() -> None:
     params = module.params
     deadline = time.monotonic() + params["timeout"]
     while True:
-        obstacles = secret_rotation.obstacles(read_reports(params["masters"]), params["version"], Stage[params["stage"]])
+        obstacles = secret_rotation.describe_stage_blockers(
+            fetch_rotation_reports(params["masters"]), params["version"], Stage[params["stage"]]
+        )
         if not obstacles:
             module.exit_json(changed=False, reached=True)
         if time.monotonic() >= deadline:

@@ -38,7 +38,7 @@ def main() -> None:
     module = AnsibleModule(argument_spec={"record": {"type": "dict", "required": True}, "private": {"type": "bool", "default": False}})
     try:
         if module.params["record"]:
-            record_file.write(module.params["record"], module.params["private"])
+            record_file.write_record(module.params["record"], module.params["private"])
     except OSError as error:
         # A failure would remove the host from the run, and the status would then report it as unreachable.
         module.warn(f"/{record_file.FILE} cannot be written: {error.strerror}. Fix the cause, and run the playbook again.")

@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import leftovers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import LOCAL_BACKUPS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import shared
+from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_protected_from_removal
 
 DOCUMENTATION = r"""
 module: destroy_paths
@@ -76,7 +76,7 @@ removed:
 """
 
 
-def matches(patterns: list[str]) -> list[Path]:
+def expand_path_patterns(patterns: list[str]) -> list[Path]:
     """Return the existing paths that match the patterns, in order and without duplicates."""
     found = [Path(name) for pattern in patterns for name in sorted(glob.glob(pattern, include_hidden=True))]  # noqa: PTH207 - the patterns are absolute
     # glob does not match a dangling link if the pattern has no wildcard.
@@ -95,26 +95,26 @@ def is_mounted_directory(path: Path) -> bool:
     return not path.is_symlink() and path.is_dir() and (path.is_mount() or path.resolve() in mounts.mount_points())
 
 
-def remove(path: Path) -> bool:
+def remove_or_empty_path(path: Path) -> bool:
     """Remove a path recursively, or empty it if it is a mount point. Return whether anything was removed. Raises OSError."""
     if not is_mounted_directory(path):
-        untrusted_files.remove(path)
+        untrusted_files.remove_path(path)
         return True
     inside = removable_entries(path)
     for entry in inside:
-        remove(entry)
+        remove_or_empty_path(entry)
     return bool(inside)
 
 
-def may_enter(path: Path) -> bool:
+def is_safe_to_descend(path: Path) -> bool:
     """Return whether a path is a directory whose entries may be removed."""
     if not path.is_dir():
         return False
     # Follow a symlink only if root owns it and its target is not a system directory. Otherwise a user could redirect the deletion.
-    return not path.is_symlink() or (path.lstat().st_uid == 0 and not shared(path.resolve()))
+    return not path.is_symlink() or (path.lstat().st_uid == 0 and not is_protected_from_removal(path.resolve()))
 
 
-def resolve_parent(path: Path) -> Path:
+def resolve_parent_symlinks(path: Path) -> Path:
     """Return a path without symlinks among its parent directories, as the mount table lists it."""
     return path.parent.resolve() / path.name
 
@@ -131,7 +131,7 @@ class KeptPaths:
     mount_points: set[Path]
 
     @classmethod
-    def parse(cls, keep: Collection[str], mount_points: set[Path]) -> KeptPaths:
+    def from_keep_option(cls, keep: Collection[str], mount_points: set[Path]) -> KeptPaths:
         """Return the paths of the option keep, together with their parent directories."""
         return cls(
             trees={Path(path) for path in keep if not path.endswith("/")},
@@ -141,19 +141,19 @@ class KeptPaths:
 
     def contains_mount(self, path: Path) -> bool:
         """Return whether a file system is mounted below a path."""
-        location = resolve_parent(path)
+        location = resolve_parent_symlinks(path)
         return any(location in mount_point.parents for mount_point in self.mount_points)
 
-    def select_removable(self, path: Path) -> Iterator[Path]:
+    def select_removable_paths(self, path: Path) -> Iterator[Path]:
         """Yield the files and directories at or below `path` that may be removed."""
         if not self.trees.isdisjoint((path, *path.parents)):
             return
         if path not in self.directories and not self.contains_mount(path):
             yield path
-        elif may_enter(path):
+        elif is_safe_to_descend(path):
             for entry in removable_entries(path):
-                if resolve_parent(entry) not in self.mount_points:
-                    yield from self.select_removable(entry)
+                if resolve_parent_symlinks(entry) not in self.mount_points:
+                    yield from self.select_removable_paths(entry)
 
 
 def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
@@ -165,14 +165,14 @@ def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
         if check_mode:
             if not is_mounted_directory(path) or removable_entries(path):
                 removed.append(path)
-        elif remove(path):
+        elif remove_or_empty_path(path):
             removed.append(path)
     return removed
 
 
 def remove_if_empty(directory: Path, targets: list[Path], check_mode: bool) -> bool:
     """Remove an empty directory, and return whether it was removed. In check mode, the `targets` count as already removed."""
-    if not directory.is_dir() or directory.is_symlink() or is_mounted_directory(directory) or shared(directory):
+    if not directory.is_dir() or directory.is_symlink() or is_mounted_directory(directory) or is_protected_from_removal(directory):
         return False
     if check_mode:
         return all(entry in targets for entry in directory.iterdir())
@@ -182,19 +182,19 @@ def remove_if_empty(directory: Path, targets: list[Path], check_mode: bool) -> b
     return True
 
 
-def clear(
+def remove_installed_paths(
     paths: list[str], installed: list[str], emptied: list[str], check_mode: bool, keep: Collection[str] = ()
 ) -> tuple[list[str], list[str]]:
     """Return the paths that were removed, or would be in check mode, and the system directories that were skipped. Raises OSError."""
-    kept = KeptPaths.parse(keep, mounts.mount_points())
-    installations = [path for path in matches(installed) if (path / MARKER).is_file()]
+    kept = KeptPaths.from_keep_option(keep, mounts.mount_points())
+    installations = [path for path in expand_path_patterns(installed) if (path / MARKER).is_file()]
     skipped = []
     targets: list[Path] = []
-    for path in matches(paths) + installations:
-        if shared(path):
+    for path in expand_path_patterns(paths) + installations:
+        if is_protected_from_removal(path):
             skipped.append(str(path))
         else:
-            targets += kept.select_removable(path)
+            targets += kept.select_removable_paths(path)
     for installation in installations:
         if installation in targets and not installation.is_symlink() and not check_mode:
             mark_incomplete(installation)
@@ -206,8 +206,8 @@ def clear(
 
 
 def find_kept_mounts(paths: list[str]) -> list[Path]:
-    """Return the mount points below the paths that `clear` does not empty, because they are not among the paths themselves."""
-    targets = {resolve_parent(path) for path in matches(paths) if not shared(path)}
+    """Return the mount points below the paths that `remove_installed_paths` does not empty, because they are not among the paths themselves."""
+    targets = {resolve_parent_symlinks(path) for path in expand_path_patterns(paths) if not is_protected_from_removal(path)}
     return sorted(mount_point for mount_point in mounts.mount_points() - targets if targets.intersection(mount_point.parents))
 
 
@@ -218,10 +218,10 @@ def main() -> None:
     spec = {"paths": paths, "installed": paths, "emptied": paths, "keep": keep, "stopped": keep}
     module = AnsibleModule(argument_spec=spec, supports_check_mode=True)
     given = module.params
-    if not module.check_mode and (why := leftovers.problem(Host(), given["stopped"])):
+    if not module.check_mode and (why := leftovers.wait_for_processes_to_exit(Host(), given["stopped"])):
         module.fail_json(msg=why)
     try:
-        removed, skipped = clear(given["paths"], given["installed"], given["emptied"], module.check_mode, given["keep"])
+        removed, skipped = remove_installed_paths(given["paths"], given["installed"], given["emptied"], module.check_mode, given["keep"])
     except OSError as error:
         module.fail_json(msg=f"{error.filename} could not be removed: {error.strerror}")
     for path in skipped:

@@ -145,7 +145,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.commands import quietly, run
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.commands import call_ignoring_errors, run
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.faults import NOT_HERE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback import FaultError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback_files import Store
@@ -156,14 +156,14 @@ STOP_S = 120
 POLL_S = 0.1
 
 
-def runners(script: Path) -> dict[int, str]:
+def find_rollback_processes(script: Path) -> dict[int, str]:
     """Return the processes that are running a rollback script, as a mapping from PID to the script's first argument.
 
     The argument is "after" if the process is only sleeping until the rollback is due. Any other value means that the rollback has begun.
     """
     found = {}
-    for process in procfs.processes():
-        words = procfs.read(process / "cmdline", 4096).decode("utf-8", "replace").split("\0")
+    for process in procfs.process_directories():
+        words = procfs.read_proc_file(process / "cmdline", 4096).decode("utf-8", "replace").split("\0")
         try:
             if words[:2] == ["/bin/sh", str(script)] and process.stat().st_uid == os.geteuid():
                 found[int(process.name)] = words[2]
@@ -172,15 +172,15 @@ def runners(script: Path) -> dict[int, str]:
     return found
 
 
-def active(units: list[str]) -> list[str]:
+def select_active_units(units: list[str]) -> list[str]:
     """Return the units that are neither inactive nor failed."""
     states = {unit: run("systemctl", "show", "--property=ActiveState", "--value", unit).strip() for unit in units}
     return [unit for unit, state in states.items() if state not in ("inactive", "failed", "")]
 
 
-def stop_active(units: list[str]) -> None:
+def stop_active_units(units: list[str]) -> None:
     """Stop any of the units that are active."""
-    if running := active(units):
+    if running := select_active_units(units):
         run("systemctl", "stop", *running, timeout_s=STOP_S)
 
 
@@ -190,10 +190,10 @@ class Timer:
     def __init__(self, kind: str) -> None:
         self.systemd = kind == "systemd"
 
-    def arm(self, fault: str, drill: str, script: Path, after_s: int) -> None:
+    def start_rollback_timer(self, fault: str, drill: str, script: Path, after_s: int) -> None:
         """Start the timer. Raises FaultError."""
         if self.systemd:
-            name = rollback.undo_unit(fault)
+            name = rollback.rollback_unit_name(fault)
             options = [f"--unit={name}", "--collect", f"--on-active={after_s}", "--timer-property=AccuracySec=100ms"]
             run("systemd-run", *options, f"--description=Roll back fault {fault} of drill {drill}", "/bin/sh", str(script), rollback.TIMER)
             return
@@ -207,29 +207,29 @@ class Timer:
         if process.poll() is not None:
             raise FaultError(f"{shlex.join(command)} exited immediately")
 
-    def disarm(self, fault: str, script: Path) -> None:
+    def cancel_rollback_timer(self, fault: str, script: Path) -> None:
         """Cancel the timer, and wait for any rollback in progress. Raise FaultError if that rollback does not finish in time."""
         if self.systemd:
             # Ignore a failure to stop the timer. The rollback script is deleted once it has run, so a timer that fires later does nothing.
-            quietly(lambda: stop_active([f"{rollback.undo_unit(fault)}.timer"]))
-        for pid, argument in runners(script).items():
+            call_ignoring_errors(lambda: stop_active_units([f"{rollback.rollback_unit_name(fault)}.timer"]))
+        for pid, argument in find_rollback_processes(script).items():
             if argument == "after":
                 try:
                     os.killpg(pid, signal.SIGKILL)
                 except ProcessLookupError:
                     continue
         until = time.monotonic() + STOP_S
-        while left := [pid for pid, argument in runners(script).items() if argument != "after"]:
+        while left := [pid for pid, argument in find_rollback_processes(script).items() if argument != "after"]:
             if time.monotonic() > until:
                 raise FaultError(f"process {left[0]} has been running the rollback for more than {STOP_S} s")
             time.sleep(POLL_S)
 
 
-def undo(store: Store, timer: Timer, fault: str, by: str) -> bool:
+def roll_back_fault(store: Store, timer: Timer, fault: str, by: str) -> bool:
     """Roll back a fault and return whether it was still active. Raise FaultError with manual instructions on failure."""
     script = store.script_path(fault)
     try:
-        timer.disarm(fault, script)
+        timer.cancel_rollback_timer(fault, script)
         if not script.exists():
             return False
         run("/bin/sh", str(script), by, timeout_s=STOP_S)
@@ -240,110 +240,114 @@ def undo(store: Store, timer: Timer, fault: str, by: str) -> bool:
     return True
 
 
-def inject(module: AnsibleModule, store: Store, timer: Timer) -> None:
+def inject_fault(module: AnsibleModule, store: Store, timer: Timer) -> None:
     """Start the timer that will roll back the fault, then inject the fault."""
     want = module.params
-    fault = rollback.check_name("name", want["name"])
-    drill = rollback.check_name("drill", want["drill"])
-    commands, undo_commands = (rollback.check_commands(what, want[what]) for what in ("inject", "undo"))
-    after_s = rollback.check_after(want["after_s"])
+    fault = rollback.validate_name("name", want["name"])
+    drill = rollback.validate_name("drill", want["drill"])
+    commands, undo_commands = (rollback.validate_commands(what, want[what]) for what in ("inject", "undo"))
+    after_s = rollback.validate_timer_delay(want["after_s"])
     if not commands:
         raise FaultError(f"the fault {fault} injects nothing")
-    if store.trusted() and fault in store.faults():
+    if store.verify_directory_if_present() and fault in store.list_pending_faults():
         raise FaultError(f"the fault {fault} is still active: roll it back first (state undone or healed). No fault was injected")
     if module.check_mode:
         module.exit_json(changed=True, pid=0, at=time.time(), took_s=0.0)
-    store.make()
-    script = store.write(fault, rollback.script(fault, drill, undo_commands, str(store.script_path(fault)), str(store.journal)))
+    store.create_directory()
+    script = store.write_script(
+        fault, rollback.build_rollback_script(fault, drill, undo_commands, str(store.script_path(fault)), str(store.journal))
+    )
     try:
         pid = run("systemctl", "show", "--property=MainPID", "--value", want["unit"]).strip() if want["unit"] else "0"
-        timer.arm(fault, drill, script, after_s)
-        store.note("armed", fault=fault, drill=drill, after_s=after_s, timer=want["timer"])
+        timer.start_rollback_timer(fault, drill, script, after_s)
+        store.append_to_journal("armed", fault=fault, drill=drill, after_s=after_s, timer=want["timer"])
     except (FaultError, OSError) as error:
-        abandon(store, timer, fault)
+        discard_rollback(store, timer, fault)
         raise FaultError(f"the rollback of the fault {fault} could not be armed, so no fault was injected: {error}") from None
     try:
         for command in commands:
             at = time.time()
             output = run(*command)
         took_s = time.time() - at
-        store.note("injected", fault=fault, drill=drill, pid=int(pid or 0))
+        store.append_to_journal("injected", fault=fault, drill=drill, pid=int(pid or 0))
     except (FaultError, OSError) as error:
         why = str(error)[:500]
-        quietly(lambda: store.note("failed", fault=fault, drill=drill, why=why))
+        call_ignoring_errors(lambda: store.append_to_journal("failed", fault=fault, drill=drill, why=why))
         try:
-            undo(store, timer, fault, rollback.DRILL)
+            roll_back_fault(store, timer, fault, rollback.DRILL)
         except (FaultError, OSError) as worse:
             raise FaultError(f"the fault {fault} could not be fully injected: {error}. The rollback also failed: {worse}") from None
         raise FaultError(f"the fault {fault} could not be fully injected and was rolled back: {error}") from None
     module.exit_json(changed=True, pid=int(pid or 0), at=at, took_s=took_s, hit=NOT_HERE not in output)
 
 
-def abandon(store: Store, timer: Timer, fault: str) -> None:
+def discard_rollback(store: Store, timer: Timer, fault: str) -> None:
     """Remove the timer and the rollback script of a fault that was never injected."""
-    quietly(lambda: timer.disarm(fault, store.script_path(fault)))
+    call_ignoring_errors(lambda: timer.cancel_rollback_timer(fault, store.script_path(fault)))
     store.script_path(fault).unlink(missing_ok=True)
 
 
-def undone(module: AnsibleModule, store: Store, timer: Timer) -> None:
+def roll_back_requested_fault(module: AnsibleModule, store: Store, timer: Timer) -> None:
     """Roll back one fault. Succeed if it was already rolled back, and fail if it was never injected."""
-    fault = rollback.check_name("name", module.params["name"])
-    there = store.trusted()
+    fault = rollback.validate_name("name", module.params["name"])
+    there = store.verify_directory_if_present()
     # The drill measures recovery from this time. Read the clock before the rollback, so that the recovery includes the unit's startup.
     begin = time.time()
-    if there and fault in store.faults() and (module.check_mode or undo(store, timer, fault, rollback.DRILL)):
+    if there and fault in store.list_pending_faults() and (module.check_mode or roll_back_fault(store, timer, fault, rollback.DRILL)):
         module.exit_json(changed=True, by=rollback.DRILL, at=begin)
-    known = [course for course in rollback.fault_records(store.entries() if there else []) if course.fault == fault]
+    known = [course for course in rollback.fault_records(store.read_journal() if there else []) if course.fault == fault]
     if not known and not module.check_mode:
         raise FaultError(f"no fault named {fault} was injected on this host")
     module.exit_json(changed=False, by=known[-1].by if known else "", at=(known[-1].undone_s or 0.0) if known else 0.0)
 
 
-def drill_units() -> list[str]:
+def list_drill_units() -> list[str]:
     """Return the drill units that systemd has loaded."""
     pattern = f"{rollback.PREFIX}-*"
     listed = run("systemctl", "list-units", "--all", "--plain", "--no-legend", f"{pattern}.service", f"{pattern}.timer")
     return [row.split()[0] for row in listed.splitlines() if row.strip()]
 
 
-def stop(units: list[str]) -> list[str]:
+def stop_units_and_list_failures(units: list[str]) -> list[str]:
     """Stop units, and return manual instructions for each unit that is still running."""
-    quietly(lambda: stop_active(units))
+    call_ignoring_errors(lambda: stop_active_units(units))
     if units:
-        quietly(lambda: run("systemctl", "reset-failed", *units))
-    return [f"{unit} could not be stopped. Run on this host as root: systemctl kill --signal=KILL {unit}" for unit in active(units)]
+        call_ignoring_errors(lambda: run("systemctl", "reset-failed", *units))
+    return [
+        f"{unit} could not be stopped. Run on this host as root: systemctl kill --signal=KILL {unit}" for unit in select_active_units(units)
+    ]
 
 
-def heal(module: AnsibleModule, store: Store, timer: Timer) -> None:
+def clean_up_all_faults(module: AnsibleModule, store: Store, timer: Timer) -> None:
     """Roll back all faults and stop all drill units. Report each failure with manual instructions."""
     want = module.params
-    there = store.trusted()
-    faults = store.faults() if there else []
-    timers, breaking, others = rollback.units_to_stop(drill_units() if timer.systemd else [], want["keep"])
+    there = store.verify_directory_if_present()
+    faults = store.list_pending_faults() if there else []
+    timers, breaking, others = rollback.units_to_stop(list_drill_units() if timer.systemd else [], want["keep"])
     if module.check_mode:
-        interrupted = rollback.interrupted_faults(store.entries(), want["leftovers"]) if there else []
+        interrupted = rollback.describe_interrupted_faults(store.read_journal(), want["leftovers"]) if there else []
         units = timers + breaking + others
         module.exit_json(changed=bool(faults or units), healed=[*faults, *units], interrupted=interrupted, not_healed=[])
     healed: list[str] = []
-    failed = stop(breaking)
+    failed = stop_units_and_list_failures(breaking)
     for fault in faults:
         try:
-            if undo(store, timer, fault, rollback.NEXT_DRILL if want["leftovers"] else rollback.DRILL):
+            if roll_back_fault(store, timer, fault, rollback.NEXT_DRILL if want["leftovers"] else rollback.DRILL):
                 healed.append(fault)
         except (FaultError, OSError) as error:
             failed.append(str(error))
     # The rollback scripts have run, so stop any timers that are left, and the drill's other units, such as its test applications.
-    rest = sorted(set(timers) & set(drill_units())) if timers else []
-    failed += stop(rest + others)
+    rest = sorted(set(timers) & set(list_drill_units())) if timers else []
+    failed += stop_units_and_list_failures(rest + others)
     healed += breaking + rest + others
-    entries = store.entries() if there else []
-    interrupted = rollback.interrupted_faults(entries, want["leftovers"])
+    entries = store.read_journal() if there else []
+    interrupted = rollback.describe_interrupted_faults(entries, want["leftovers"])
     if failed:
         text = "; ".join(failed)
         module.fail_json(msg=f"the cleanup failed: {text}", changed=bool(healed), healed=healed, interrupted=interrupted, not_healed=failed)
-    if rollback.since_healed(entries):
-        store.note("healed", by=rollback.NEXT_DRILL if want["leftovers"] else rollback.DRILL)
-        store.shorten()
+    if rollback.entries_since_last_cleanup(entries):
+        store.append_to_journal("healed", by=rollback.NEXT_DRILL if want["leftovers"] else rollback.DRILL)
+        store.trim_journal()
     module.exit_json(changed=bool(healed), healed=healed, interrupted=interrupted, not_healed=[])
 
 
@@ -367,7 +371,7 @@ def main() -> None:
     )
     os.environ["PATH"] = f"{os.environ.get('PATH', '/usr/bin:/bin')}:/usr/sbin:/sbin"
     os.environ["LC_ALL"] = "C"
-    do = {"injected": inject, "undone": undone, "healed": heal}[module.params["state"]]
+    do = {"injected": inject_fault, "undone": roll_back_requested_fault, "healed": clean_up_all_faults}[module.params["state"]]
     try:
         do(module, Store(module.params["directory"]), Timer(module.params["timer"]))
     except (FaultError, OSError) as error:

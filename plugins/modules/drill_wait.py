@@ -175,7 +175,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import untrust
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.shells import parse_session
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import parse_submissions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import wait_conditions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_load
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_test_application_log
 
 #: The number of bytes read from each end of a large file. This is enough to include a sample of every master.
 TAIL = 128 * 1024
@@ -199,7 +199,7 @@ class Follower:
         except OSError:
             pass
 
-    def lines(self) -> list[str]:
+    def read_new_lines(self) -> list[str]:
         """Return the lines appended since the last call. Raises OSError."""
         try:
             with untrusted_files.open_file(self.path) as file:
@@ -219,7 +219,7 @@ class Follower:
         return new[:whole].decode("utf-8", "replace").splitlines()
 
 
-def tail(path: Path, limit: int) -> list[str]:
+def read_last_lines(path: Path, limit: int) -> list[str]:
     """Return the lines in the last `limit` bytes of a file, without the partial first line."""
     try:
         with untrusted_files.open_file(path) as file:
@@ -231,7 +231,7 @@ def tail(path: Path, limit: int) -> list[str]:
     return lines[1:] if size > limit else lines
 
 
-def both_ends(path: Path, limit: int) -> list[str]:
+def read_first_and_last_lines(path: Path, limit: int) -> list[str]:
     """Return a file's lines, or only the first and last lines of a large file. Return an empty list if it cannot be read."""
     try:
         with untrusted_files.open_file(path) as file:
@@ -242,12 +242,12 @@ def both_ends(path: Path, limit: int) -> list[str]:
             head = file.read(limit).decode("utf-8", "replace").splitlines()[:-1]
     except OSError:
         return []
-    return head + tail(path, limit)
+    return head + read_last_lines(path, limit)
 
 
-def ready(directory: Path, begin: float) -> str:
+def check_test_application_ready(directory: Path, begin: float) -> str:
     """Return why the test application is not ready, or an empty string if it is ready and has run a job since `begin`."""
-    load = parse_load(both_ends(directory / "load.jsonl", TAIL))
+    load = parse_test_application_log(read_first_and_last_lines(directory / "load.jsonl", TAIL))
     if load.ready:
         return "" if any(job.ok and job.begin >= begin for job in load.jobs) else "the test application has run no new job"
     return (
@@ -257,9 +257,9 @@ def ready(directory: Path, begin: float) -> str:
     )
 
 
-def submitted(directory: Path, wanted: int) -> str:
+def check_submissions_acknowledged(directory: Path, wanted: int) -> str:
     """Return an empty string if `wanted` submissions were acknowledged, and otherwise the progress so far."""
-    made = parse_submissions(both_ends(directory / "submissions.jsonl", TAIL))
+    made = parse_submissions(read_first_and_last_lines(directory / "submissions.jsonl", TAIL))
     errors = [one.error for one in made if one.error]
     acknowledged = sum(1 for one in made if one.driver)
     if acknowledged >= wanted:
@@ -267,28 +267,28 @@ def submitted(directory: Path, wanted: int) -> str:
     return f"{acknowledged} of {wanted} submissions are acknowledged{f', last error: {errors[-1]}' if errors else ''}"
 
 
-def answered(directory: Path, name: str, begin: float) -> str:
+def check_shell_ready(directory: Path, name: str, begin: float) -> str:
     """Return why a spark-shell is not ready, or an empty string if it is ready and has run a command since `begin`."""
-    session = parse_session(both_ends(directory / f"{name}.jsonl", TAIL))
+    session = parse_session(read_first_and_last_lines(directory / f"{name}.jsonl", TAIL))
     if session.ready:
-        return "" if session.after(begin) else f"{name} has run no new command"
-    if session.failures():
-        return f"{name}: {session.failures()[-1]}"
+        return "" if session.successful_commands_after(begin) else f"{name} has run no new command"
+    if session.failure_messages():
+        return f"{name}: {session.failure_messages()[-1]}"
     return f"{name} has run {len(session.answers)} commands" if session.prompt_s else f"{name} has no prompt yet"
 
 
-def all_ready(directory: Path, load: list[str], acknowledged: int, begin: float) -> str:
+def check_test_load_ready(directory: Path, load: list[str], acknowledged: int, begin: float) -> str:
     """Return why the test applications are not ready, or an empty string.
 
     Applications may have been running since an earlier drill, so old results are not enough. Each must produce a result after `begin`.
     """
     for part in load:
         if part == "jobs":
-            missing = ready(directory, begin)
+            missing = check_test_application_ready(directory, begin)
         elif part == "submissions":
-            missing = submitted(directory, acknowledged)
+            missing = check_submissions_acknowledged(directory, acknowledged)
         else:
-            missing = answered(directory, part, begin)
+            missing = check_shell_ready(directory, part, begin)
         if missing:
             return missing
     return ""
@@ -303,23 +303,27 @@ class Wait:
         self.seen = wait_conditions.Seen(begin)
         self.observer = Follower(self.directory / "observer.jsonl")
         # Read the existing polls only to collect the names of the masters. These polls predate the wait, so they cannot satisfy it.
-        self.seen.feed(tail(self.observer.path, TAIL))
+        self.seen.apply_observer_lines(read_last_lines(self.observer.path, TAIL))
         self.load = Follower(self.directory / f"{'load' if want['until'] == 'jobs' else 'submissions'}.jsonl")
         self.done = 0
 
-    def missing(self) -> str:
+    def poll_unmet_condition(self) -> str:
         """Read new lines, and return why the condition is not met, or an empty string."""
         want = self.want
-        self.seen.feed(self.observer.lines())
+        self.seen.apply_observer_lines(self.observer.read_new_lines())
         if want["until"] == "ready":
-            return all_ready(self.directory, want["load"], want["acknowledged"], self.begin)
+            return check_test_load_ready(self.directory, want["load"], want["acknowledged"], self.begin)
         if want["until"] == "moved":
-            return str(wait_conditions.moved(both_ends(self.directory / "load.jsonl", TAIL), want["places"], self.begin))
+            return str(
+                wait_conditions.check_executors_moved(
+                    read_first_and_last_lines(self.directory / "load.jsonl", TAIL), want["places"], self.begin
+                )
+            )
         if want["until"] in ("jobs", "submissions"):
-            count = wait_conditions.jobs_since if want["until"] == "jobs" else wait_conditions.acknowledged_since
-            self.done += count(self.load.lines(), self.begin)
+            count = wait_conditions.count_successful_jobs if want["until"] == "jobs" else wait_conditions.count_acknowledged_submissions
+            self.done += count(self.load.read_new_lines(), self.begin)
             return "" if self.done >= want["more"] else f"{self.done} of {want['more']} more {want['until']}"
-        outcome: str = wait_conditions.missing(self.seen, time.monotonic(), want)
+        outcome: str = wait_conditions.describe_unmet_condition(self.seen, time.monotonic(), want)
         return outcome
 
 
@@ -359,7 +363,7 @@ def main() -> None:
     wait = Wait(want, begin)
     while True:
         try:
-            missing = wait.missing()
+            missing = wait.poll_unmet_condition()
         except (HistoryError, OSError) as error:
             missing = str(error)
         now = time.monotonic()
@@ -367,7 +371,7 @@ def main() -> None:
         if not missing or waited > want["timeout_s"]:
             break
         time.sleep(POLL_S)
-    seen = {"leader": wait.seen.leader, "standbys": wait.seen.standbys, "servers": wait.seen.servers}
+    seen = {"leader": wait.seen.sole_leader, "standbys": wait.seen.standby_masters, "servers": wait.seen.servers}
     outcome = {
         "changed": False,
         "waited_s": waited,
@@ -379,7 +383,7 @@ def main() -> None:
     }
     if missing and want["must"]:
         words = ("ERROR", "Error", "Initial job has not")
-        complaints = [line for line in tail(wait.directory / "load.log", TAIL) if any(word in line for word in words)]
+        complaints = [line for line in read_last_lines(wait.directory / "load.log", TAIL) if any(word in line for word in words)]
         log = f" Last error in load.log: {complaints[-1][:500]}" if complaints and want["until"] == "ready" else ""
         module.fail_json(msg=f"not {want['until']} after {want['timeout_s']:g} s: {missing}.{log}", **outcome)
     module.exit_json(**outcome)

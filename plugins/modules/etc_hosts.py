@@ -13,7 +13,12 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import boot_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import Entry, conflicts, from_peers, render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import (
+    Entry,
+    entries_from_peers,
+    find_conflicting_lines,
+    render_hosts_file,
+)
 
 DOCUMENTATION = r"""
 module: etc_hosts
@@ -75,9 +80,9 @@ conflicts:
 """
 
 
-def write(module: AnsibleModule, path: Path, text: str) -> None:
+def write_world_readable_file(module: AnsibleModule, path: Path, text: str) -> None:
     """Replace a file with a world-readable file."""
-    make_parent(path)
+    create_parent_directory(path)
     handle, name = tempfile.mkstemp(dir=module.tmpdir)
     with os.fdopen(handle, "w") as file:
         file.write(text)
@@ -89,7 +94,7 @@ def write(module: AnsibleModule, path: Path, text: str) -> None:
     atomic_files.sync_directory(path.parent)
 
 
-def make_parent(path: Path) -> None:
+def create_parent_directory(path: Path) -> None:
     """Create a missing parent directory that all users can read, regardless of the umask."""
     if not path.parent.exists():
         path.parent.mkdir(parents=True)
@@ -104,12 +109,12 @@ def update_boot_files(module: AnsibleModule, contents: Mapping[str, str]) -> lis
         if not path.is_file() or path.read_text(errors="replace") != text or path.stat().st_mode & 0o777 != 0o644:
             changes.append(f"write {path}")
             if not module.check_mode:
-                write(module, path, text)
+                write_world_readable_file(module, path, text)
     link = Path(boot_files.LINK)
     if contents and not link.is_symlink():
         changes.append(f"enable {link.name}")
         if not module.check_mode:
-            make_parent(link)
+            create_parent_directory(link)
             link.symlink_to(boot_files.UNIT)
     for name in () if contents else (boot_files.LINK, boot_files.UNIT, boot_files.SCRIPT, boot_files.SAVED):
         if os.path.lexists(name):
@@ -145,7 +150,7 @@ def main() -> None:
     path = Path(os.path.realpath(params["path"]))  # A symlink must be preserved.
     own_names, at_boot = params["own_names"], params["restore_at_boot"]
     if params["peers_json"]:
-        entries, own_names = from_peers(json.loads(params["peers_json"]), params["me"], own_names)
+        entries, own_names = entries_from_peers(json.loads(params["peers_json"]), params["me"], own_names)
     else:
         entries = [Entry(item["ip"] or None, tuple(dict.fromkeys(item["names"]))) for item in params["entries"] or []]
     before = after = ""
@@ -154,17 +159,17 @@ def main() -> None:
             before = path.read_text() if path.exists() else "127.0.0.1 localhost\n::1 localhost\n"
         except (OSError, UnicodeDecodeError) as error:
             module.fail_json(msg=f"{path} cannot be read: {error}. Correct the file, or set names_manage_etc_hosts: false.")
-        after = render(before, entries, own_names)
-    conflicting = conflicts(before, entries)
+        after = render_hosts_file(before, entries, own_names)
+    conflicting = find_conflicting_lines(before, entries)
     for line in conflicting:
         module.warn(f"{path} has the line {line!r}, which maps a cluster host to a different address. Remove the line.")
     diff = []
     if after != before:
         diff.append({"before": before, "after": after, "before_header": str(path), "after_header": str(path)})
         if not module.check_mode:
-            write(module, path, after)
+            write_world_readable_file(module, path, after)
     if at_boot is not None or (not entries and params["path"] == "/etc/hosts"):
-        contents = boot_files.contents(params["path"], after, own_names, params["python"]) if at_boot and entries else {}
+        contents = boot_files.build_boot_file_contents(params["path"], after, own_names, params["python"]) if at_boot and entries else {}
         try:
             changes = update_boot_files(module, contents)
         except OSError as error:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, apply, wanted_from
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, apply_plan, parse_entry
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
@@ -139,11 +139,11 @@ def main() -> None:
     stored = set(ownership.owned)
     try:
         try:
-            outcome = apply(
-                [wanted_from(entry) for entry in module.params["files"]], module.check_mode, ownership, module.params["vacated"]
+            outcome = apply_plan(
+                [parse_entry(entry) for entry in module.params["files"]], module.check_mode, ownership, module.params["vacated"]
             )
         finally:
-            # Save the list of files that this project owns even if `apply` failed, because some files may already have been written.
+            # Save the list of files that this project owns even if `apply_plan` failed, because some files may already have been written.
             if ownership.owned != stored and not module.check_mode:
                 record.save(ownership, Path(record.FILE))
     except (PlanError, OSError) as error:

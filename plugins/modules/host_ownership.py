@@ -78,13 +78,13 @@ removable_homes:
 """
 
 
-def claim(host: Host, request: Mapping[str, Any], check: bool, systemctl: takeover.Run = takeover.run) -> dict[str, Any]:
+def claim_paths(host: Host, request: Mapping[str, Any], check: bool, systemctl: takeover.Run = takeover.run_command) -> dict[str, Any]:
     """Record the requested paths as owned by this project. Raises TakeoverError, OSError.
 
     If `request["replace"]` is set, first move other software's files at those paths to a backup directory.
     """
     survey = Survey(host, request)
-    resolved = takeover.replaceable(survey) if request.get("replace") else []
+    resolved = takeover.replaceable_conflicts(survey) if request.get("replace") else []
     if remaining := [item.path for item in survey.conflicts if item.paths and not item.warning and item not in resolved]:
         raise takeover.TakeoverError(f"{', '.join(remaining)} changed after preflight. Run the playbook again.")
     result: dict[str, Any] = {"changed": bool(resolved) or survey.claimed != survey.stored}
@@ -92,9 +92,9 @@ def claim(host: Host, request: Mapping[str, Any], check: bool, systemctl: takeov
     result["diff"] = [{"prepared": f"back up and replace {item.path}\n"} for item in resolved]
     if not check:
         stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-        backups = takeover.replace(survey, stamp, systemctl) if resolved else {}
+        backups = takeover.replace_foreign_files(survey, stamp, systemctl) if resolved else {}
         result["backups"] = sorted({path.partition(stamp)[0] + stamp for path in backups.values()})
-        record.save(survey.claimed, host.at(record.FILE))
+        record.save(survey.claimed, host.path_under_root(record.FILE))
     return result
 
 
@@ -102,18 +102,18 @@ def may_remove_home(host: Host, home: str, foreign: Iterable[str]) -> bool:
     """Return whether a home has neither other software's files nor a mounted file system, which userdel would also empty."""
     if any(f"{path}/".startswith(f"{home}/") for path in foreign):
         return False
-    directory = host.at(home).resolve()
+    directory = host.path_under_root(home).resolve()
     return not any(mount_point.is_relative_to(directory) for mount_point in mounts.mount_points())
 
 
-def inspect(host: Host, request: Mapping[str, Any]) -> dict[str, Any]:
+def list_owned_and_foreign_items(host: Host, request: Mapping[str, Any]) -> dict[str, Any]:
     """Return what destroy.yml may remove and what it must keep."""
     survey = Survey(host, request)
     foreign, account = survey.foreign_paths(), survey.evidence["spark"].account
     is_removable = account is not None and may_remove_home(host, account.pw_dir, foreign)
     return {
         "units": [unit for unit in UNITS if survey.owns_unit(unit)],
-        "accounts": survey.accounts(),
+        "accounts": survey.project_accounts(),
         "foreign": foreign,
         "removable_homes": [request["spark"]["user"]] if is_removable else [],
     }
@@ -126,11 +126,11 @@ def main() -> None:
     wanted, request = module.params["state"], module.params["request"]
     try:
         if wanted == "claimed":
-            result = claim(Host(), request, module.check_mode)
+            result = claim_paths(Host(), request, module.check_mode)
         elif wanted == "surveyed":
-            result = inspect(Host(), request)
+            result = list_owned_and_foreign_items(Host(), request)
         else:
-            result = {"changed": takeover.release(Host(), request if wanted == "released" else {}, module.check_mode)}
+            result = {"changed": takeover.prune_ownership_record(Host(), request if wanted == "released" else {}, module.check_mode)}
     except (takeover.TakeoverError, OSError) as error:
         module.fail_json(msg=f"The ownership of the host's files could not be updated: {error} Backups are in {takeover.BACKUPS}.")
     for directory in result.get("backups", ()):

@@ -11,7 +11,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification, fingerprint
+from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification, installation_fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
 DOCUMENTATION = r"""
@@ -114,18 +114,18 @@ verified:
 """
 
 
-def verify(request: Request, record: Path, repeat: bool = False) -> dict[str, Any]:
+def verify_installation(request: Request, record: Path, repeat: bool = False) -> dict[str, Any]:
     """Return the problems and warnings of the host.
 
     The file ``record`` stores a fingerprint of the installation that last passed. The checks are skipped if the fingerprint still matches.
     """
-    state = fingerprint(request)
+    state = installation_fingerprint(request)
     with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
         last = json.loads(record.read_text(encoding="utf-8"))
         if last["passed"] == state and not repeat:
             return {"verified": False, "problems": [], "warnings": last["warnings"]}
     verification = Verification(request)
-    found = verification.run()
+    found = verification.run_checks()
     if not record.parent.exists():
         record.parent.mkdir(parents=True)
         record.parent.chmod(0o755)
@@ -161,7 +161,7 @@ def main() -> None:
     record = Path(options.pop("record"))
     repeat = options.pop("repeat")
     try:
-        result = verify(Request(**options), record, repeat)
+        result = verify_installation(Request(**options), record, repeat)
     except OSError as error:
         module.fail_json(msg=f"The verification could not be completed: {error}. Fix the cause and run the playbook again.")
     for warning in result["warnings"]:

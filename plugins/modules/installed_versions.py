@@ -12,9 +12,13 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.installed_versions import Plan, explanation, plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.installed_versions import (
+    Plan,
+    plan_removal,
+    version_in_use_warning,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER, mark_incomplete
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import User, users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import User, find_processes_using_versions
 
 DOCUMENTATION = r"""
 module: installed_versions
@@ -87,23 +91,23 @@ spared:
 """
 
 
-def newest_first(root: Path, prefix: str) -> list[str]:
+def list_versions_newest_first(root: Path, prefix: str) -> list[str]:
     """Return the names of the versions in a root, most recently installed first."""
     marks = [mark for mark in root.glob(f"{prefix}[0-9]*/{MARKER}") if not mark.parent.is_symlink()]
     return [mark.parent.name for mark in sorted(marks, key=lambda mark: mark.stat().st_mtime, reverse=True)]
 
 
-def decide(root: Path, prefix: str, wanted: list[str], keep: int, elsewhere: dict[str, list[dict[str, Any]]]) -> Plan:
+def plan_version_removal(root: Path, prefix: str, wanted: list[str], keep: int, elsewhere: dict[str, list[dict[str, Any]]]) -> Plan:
     """Inspect the installed versions, their mount points and the running processes, and return the removal plan."""
-    installed, configured = newest_first(root, prefix), {Path(path).resolve().name for path in wanted}
-    if not plan(installed, configured, keep, {}).remove:
+    installed, configured = list_versions_newest_first(root, prefix), {Path(path).resolve().name for path in wanted}
+    if not plan_removal(installed, configured, keep, {}).remove:
         return Plan((), {})
     in_use: dict[str, list[str]] = {}
-    for host, found in {"": users(str(root), prefix), **elsewhere}.items():
+    for host, found in {"": find_processes_using_versions(str(root), prefix), **elsewhere}.items():
         for user in (User(**fields) for fields in found):
             in_use.setdefault(user.version, []).append(f"{user} on {host}" if host else str(user))
-    obsolete = plan(installed, configured, keep, in_use)
-    mount_points = {name: mounts.mount_points_in(root / name) for name in obsolete.remove}
+    obsolete = plan_removal(installed, configured, keep, in_use)
+    mount_points = {name: mounts.mount_points_in_directory(root / name) for name in obsolete.remove}
     return Plan(
         remove=tuple(name for name in obsolete.remove if not mount_points[name]),
         spared=obsolete.spared,
@@ -127,9 +131,9 @@ def main() -> None:
     )
     given = module.params
     root = Path(given["root"])
-    found = decide(root, given["prefix"], given["wanted"], given["keep"], given["elsewhere"])
+    found = plan_version_removal(root, given["prefix"], given["wanted"], given["keep"], given["elsewhere"])
     for name, who in found.spared.items():
-        module.warn(explanation(str(root / name), who, given["variable"]))
+        module.warn(version_in_use_warning(str(root / name), who, given["variable"]))
     for name, points in found.mounted.items():
         module.warn(
             f"{root / name} is kept despite {given['variable']}, because a file system is mounted at {', '.join(points)}. "

@@ -17,12 +17,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman imp
     LABEL_SPEC,
     LabError,
     Podman,
-    check_sandbox,
-    fingerprint,
-    judge,
-    repository_warning,
-    runtime_args,
-    sources,
+    check_apt_repository_access,
+    check_systemd_sandbox,
+    container_runtime_args,
+    digest_build_inputs,
+    parse_volume_sources,
+    select_container_action,
     ulimit_args,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import launcher_probe
@@ -137,13 +137,13 @@ exec "$0"
 """
 
 
-def definition(module: AnsibleModule, podman: Podman) -> list[str]:
+def podman_run_arguments(module: AnsibleModule, podman: Podman) -> list[str]:
     """Return the arguments of `podman run`. With cgroup v1, systemd needs writable cgroups to apply limits and CPU weights."""
     p = module.params
     machine = json.loads(podman("info", "--format", "json"))["host"]
     version = str(machine["cgroupVersion"])
     args = [
-        *runtime_args(version, shutil.which("runc", path="/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin") is not None),
+        *container_runtime_args(version, shutil.which("runc", path="/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin") is not None),
         "--name", p["name"], "--hostname", p["name"], "--label", f"{LABEL_LAB}={p['lab']}",
         "--systemd=always", "--restart", "always",
         # NET_ADMIN and NET_RAW allow firewall rules and ping. SYS_ADMIN lets systemd sandbox units as on a real host.
@@ -171,7 +171,7 @@ def definition(module: AnsibleModule, podman: Podman) -> list[str]:
     return args
 
 
-def banner(address: str, timeout_s: float = 2) -> bool:
+def is_ssh_responding(address: str, timeout_s: float = 2) -> bool:
     """Return whether an ssh server responds at the address."""
     try:
         with socket.create_connection((address, 22), timeout=timeout_s) as connection:
@@ -180,7 +180,7 @@ def banner(address: str, timeout_s: float = 2) -> bool:
         return False
 
 
-def wait(module: AnsibleModule) -> None:
+def wait_for_boot(module: AnsibleModule) -> None:
     """Wait until systemd has booted and sshd responds. Raises LabError after the timeout."""
     p = module.params
     deadline = time.monotonic() + p["timeout"]
@@ -189,37 +189,37 @@ def wait(module: AnsibleModule) -> None:
         _, out, err = module.run_command(["podman", "exec", p["name"], "systemctl", "is-system-running"])
         state = (out or err).strip()
         # systemd reports "degraded" if it has booted but some unit has failed. The host is still usable then.
-        if state in ("running", "degraded") and banner(p["address"], max(2, p["timeout"] / 10)):
+        if state in ("running", "degraded") and is_ssh_responding(p["address"], max(2, p["timeout"] / 10)):
             return
         if time.monotonic() > deadline:
             raise LabError(
                 f"host {p['name']} did not boot within {p['timeout']} s: systemd reports {state!r}, ssh on {p['address']}:22 "
-                f"{'responds' if banner(p['address']) else 'does not respond'}. "
+                f"{'responds' if is_ssh_responding(p['address']) else 'does not respond'}. "
                 f"To investigate, run: podman logs {p['name']}; podman exec {p['name']} systemctl --failed"
             )
         time.sleep(max(0.3, 2 * (time.monotonic() - started)))  # On a slow machine, frequent probes would delay the boot.
 
 
-def ensure(module: AnsibleModule, podman: Podman) -> tuple[bool, str]:
+def ensure_container_running(module: AnsibleModule, podman: Podman) -> tuple[bool, str]:
     """Create, start or recreate the container as needed. Return whether anything changed, and the reason."""
     p = module.params
-    mounted = sources(p["name"], p["volumes"])
-    args = definition(module, podman)
-    spec = fingerprint(args, p["image"])
-    action, reason = judge(podman.inspect("container", p["name"]), p["name"], p["lab"], spec)
+    mounted = parse_volume_sources(p["name"], p["volumes"])
+    args = podman_run_arguments(module, podman)
+    spec = digest_build_inputs(args, p["image"])
+    action, reason = select_container_action(podman.inspect_object("container", p["name"]), p["name"], p["lab"], spec)
     if action == "probe":
         # After the controller has lost power, podman may report a dead container as running.
-        if podman.ok("exec", p["name"], "true"):
+        if podman.try_command("exec", p["name"], "true"):
             return False, ""
         action, reason = "recreate", "podman reported it as running, but it was dead"
     if module.check_mode:
         return True, reason
     if action in ("start", "unpause"):
-        if podman.ok(action, p["name"]):
+        if podman.try_command(action, p["name"]):
             return True, reason
         action = "recreate"
     if action == "recreate":
-        podman.remove(p["name"])
+        podman.remove_containers(p["name"])
     for source in mounted:
         if not source.exists():
             source.mkdir(parents=True, exist_ok=True)  # Podman rejects a mount whose source does not exist.
@@ -249,12 +249,12 @@ def main() -> None:
     p = module.params
     podman = Podman(lambda argv: module.run_command(argv))
     try:
-        changed, reason = ensure(module, podman)
+        changed, reason = ensure_container_running(module, podman)
         if module.check_mode and changed:
             module.exit_json(changed=True, reason=reason, host_key="")
-        wait(module)
-        check_sandbox(podman, p["name"], p["user"])
-        if warning := repository_warning(module.run_command, p["name"], max(5, p["timeout"] // 10)):
+        wait_for_boot(module)
+        check_systemd_sandbox(podman, p["name"], p["user"])
+        if warning := check_apt_repository_access(module.run_command, p["name"], max(5, p["timeout"] // 10)):
             module.warn(redact_urls(warning))
         code, out, err = module.run_command(
             ["podman", "exec", "--interactive", p["name"], "sh", "-c", AUTHORIZE, "sh", p["user"]], data=p["authorized_key"]
@@ -265,7 +265,7 @@ def main() -> None:
             changed, reason = True, f"{p['user']}'s key was missing"
         host_key = podman("exec", p["name"], "cat", "/etc/ssh/ssh_host_ed25519_key.pub").split()
         root = Path("/proc", podman("inspect", "--format", "{{.State.Pid}}", p["name"]).strip(), "root")
-        can_limit_jobs = set(launcher_probe.NEEDED_CONTROLLERS) <= set(launcher_probe.controllers(root))
+        can_limit_jobs = set(launcher_probe.NEEDED_CONTROLLERS) <= set(launcher_probe.available_cgroup_controllers(root))
         module.exit_json(changed=changed, reason=reason, host_key=" ".join(host_key[:2]), can_limit_jobs=can_limit_jobs)
     except LabError as error:
         module.fail_json(msg=str(error))

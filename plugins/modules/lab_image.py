@@ -14,8 +14,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman imp
     LABEL_IMAGE,
     LabError,
     Podman,
+    digest_build_inputs,
     directory_digest,
-    fingerprint,
     ulimit_args,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
@@ -73,7 +73,7 @@ image:
 REPOSITORY = "localhost/spark-ha-host"
 
 
-def build(module: AnsibleModule, podman: Podman, image: str) -> None:
+def build_image(module: AnsibleModule, podman: Podman, image: str) -> None:
     """Build the image; raises LabError."""
     p = module.params
     with tempfile.TemporaryDirectory(prefix="spark-ha-image-", dir="/var/tmp") as scratch:
@@ -119,9 +119,9 @@ def main() -> None:
             if found and not module.check_mode:
                 podman("rmi", "--force", *found)
             module.exit_json(changed=bool(found))
-        tag = fingerprint(p["suite"], p["mirror"], sorted(p["packages"]), directory_digest(Path(p["context"])))
+        tag = digest_build_inputs(p["suite"], p["mirror"], sorted(p["packages"]), directory_digest(Path(p["context"])))
         image = f"{REPOSITORY}:{p['distribution']}-{tag}"
-        if podman.ok("image", "exists", image):
+        if podman.try_command("image", "exists", image):
             module.exit_json(changed=False, image=image)
         if module.check_mode:
             module.exit_json(changed=True, image=image)
@@ -129,9 +129,9 @@ def main() -> None:
         lock.parent.mkdir(parents=True, exist_ok=True)
         with lock.open("w") as handle:
             fcntl.flock(handle, fcntl.LOCK_EX)
-            changed = not podman.ok("image", "exists", image)
+            changed = not podman.try_command("image", "exists", image)
             if changed:
-                build(module, podman, image)
+                build_image(module, podman, image)
         module.exit_json(changed=changed, image=image)
     except LabError as error:
         module.fail_json(msg=redact_urls(str(error)))

@@ -9,7 +9,13 @@ import json
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import LABEL_LAB, LabError, Podman, overlapping, stale_bridges
+from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import (
+    LABEL_LAB,
+    LabError,
+    Podman,
+    find_overlapping_networks,
+    find_stale_bridges,
+)
 
 DOCUMENTATION = r"""
 module: lab_network
@@ -51,7 +57,7 @@ removed:
 """
 
 
-def clear(module: AnsibleModule, podman: Podman, wanted: bool) -> list[str]:
+def remove_obsolete_networks(module: AnsibleModule, podman: Podman, wanted: bool) -> list[str]:
     """Remove leftover networks and bridges that conflict with this lab's subnet, and return their names.
 
     If `wanted` is false, remove this lab's containers and network instead. Check mode removes nothing.
@@ -59,19 +65,19 @@ def clear(module: AnsibleModule, podman: Podman, wanted: bool) -> list[str]:
     """
     p = module.params
     removed: list[str] = []
-    networks = podman.networks()
+    networks = podman.list_networks()
     mine = next((n for n in networks if n["name"] == p["name"]), None)
     if not wanted:
         containers = podman("ps", "--all", "--filter", f"label={LABEL_LAB}={p['lab']}", "--format", "{{.Names}}").split()
         if containers and not module.check_mode:
-            podman.remove(*containers)
+            podman.remove_containers(*containers)
         removed += containers
     if mine and (not wanted or [s["subnet"] for s in mine.get("subnets") or []] != [p["subnet"]]):
         if not module.check_mode:
             podman("network", "rm", "--force", p["name"])
         removed.append(p["name"])
     if wanted:
-        for network in overlapping(networks, p["name"], p["subnet"]):
+        for network in find_overlapping_networks(networks, p["name"], p["subnet"]):
             label = (network.get("labels") or {}).get(LABEL_LAB)
             users = podman("ps", "--quiet", "--filter", f"network={network['name']}").split()
             if not label or users:
@@ -86,7 +92,7 @@ def clear(module: AnsibleModule, podman: Podman, wanted: bool) -> list[str]:
             removed.append(network["name"])
         code, out, _ = module.run_command(["ip", "-json", "address"])
         in_use = [str(n.get("network_interface", "")) for n in networks if n["name"] not in removed]
-        for bridge in stale_bridges(json.loads(out) if code == 0 and out else [], p["subnet"], in_use):
+        for bridge in find_stale_bridges(json.loads(out) if code == 0 and out else [], p["subnet"], in_use):
             if not module.check_mode:
                 module.run_command(["ip", "link", "delete", bridge])
             removed.append(bridge)
@@ -114,9 +120,9 @@ def main() -> None:
                 ipaddress.ip_network(p["subnet"])
             except ValueError as error:
                 raise LabError(f"lab_subnet={p['subnet']}: {error}. Use a subnet such as 192.168.88.0/24") from error
-        removed = clear(module, podman, wanted)
+        removed = remove_obsolete_networks(module, podman, wanted)
         changed = bool(removed)
-        if wanted and not podman.ok("network", "exists", p["name"]):
+        if wanted and not podman.try_command("network", "exists", p["name"]):
             changed = True
             if not module.check_mode:
                 args = ["--label", f"{LABEL_LAB}={p['lab']}", "--subnet", p["subnet"], p["name"]]

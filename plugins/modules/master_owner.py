@@ -79,12 +79,14 @@ def main() -> None:
     to_secure, recovery, unit = module.params["secure"], module.params["recovery_directory"], Path(module.params["unit_file"])
     source, target = (opened, secure) if to_secure else (secure, opened)
     try:
-        moved = master_state.must_move(source, target, to_secure, unit.read_text(encoding="utf-8") if unit.exists() else "")
+        moved = master_state.needs_state_move(source, target, to_secure, unit.read_text(encoding="utf-8") if unit.exists() else "")
         if moved and not module.check_mode:
-            if why := leftovers.problem(Host(), [unit.name]):
+            if why := leftovers.wait_for_processes_to_exit(Host(), [unit.name]):
                 module.fail_json(msg=why)
-            master_state.move(source, target, recovery)
-        reowned = bool(recovery) and source.user != target.user and master_state.reown(recovery, source, target, module.check_mode)
+            master_state.move_state(source, target, recovery)
+        reowned = (
+            bool(recovery) and source.user != target.user and master_state.change_file_owners(recovery, source, target, module.check_mode)
+        )
         removed = not to_secure and master_state.remove_secure_layout(secure, opened, module.check_mode)
     except master_state.TransferError as error:
         module.fail_json(msg=str(error))

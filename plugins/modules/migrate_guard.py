@@ -67,7 +67,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import 
 ASK_TIMEOUT_S = 4.0
 
 
-def ask(endpoint: str) -> dict[str, Any]:
+def query_master_workloads(endpoint: str) -> dict[str, Any]:
     """Return one master's status, applications and drivers, or the error of the query."""
     try:
         page = pages.read_master(endpoint, ASK_TIMEOUT_S)
@@ -98,7 +98,7 @@ def main() -> None:
     )
     masters = module.params["masters"]
     with ThreadPoolExecutor(max_workers=max(1, min(8, len(masters)))) as pool:
-        module.exit_json(changed=False, answers=list(pool.map(ask, masters)))
+        module.exit_json(changed=False, answers=list(pool.map(query_master_workloads, masters)))
 
 
 if __name__ == "__main__":

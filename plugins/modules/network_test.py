@@ -52,19 +52,22 @@ def run(step: str, work: dict[str, Any]) -> dict[str, Any]:
     """Return a step's measurements. Raises OSError."""
     ip = work["ip"]
     if step == "listen":
-        network_probe.listen(ip, work["listen"], work["lifetime_s"])
-        errors = network_probe.connect([f"{ip}:{port}" for port in work["ports"] if port not in work["listen"]])
+        network_probe.start_test_listeners(ip, work["listen"], work["lifetime_s"])
+        errors = network_probe.probe_tcp_endpoints([f"{ip}:{port}" for port in work["ports"] if port not in work["listen"]])
         return {
             "closed": [port for port in work["ports"] if errors.get(f"{ip}:{port}") == "refused"],
-            "firewall": network_probe.firewall(ip),
+            "firewall": network_probe.detect_firewall(ip),
             "is_local": ip.startswith("127.") or network_probe.can_bind(ip),
         }
     if step == "connect":
-        return {"errors": network_probe.connect(work["connect"])}
+        return {"errors": network_probe.probe_tcp_endpoints(work["connect"])}
     if step == "connect_status":
-        return {"errors": network_probe.connect(work["connect"]), "firewall": network_probe.firewall(ip) if work["find_firewall"] else ""}
+        return {
+            "errors": network_probe.probe_tcp_endpoints(work["connect"]),
+            "firewall": network_probe.detect_firewall(ip) if work["find_firewall"] else "",
+        }
     if step == "stop":
-        return {"stopped": network_probe.stop()}
+        return {"stopped": network_probe.stop_test_listeners()}
     record = Path(network_probe.RECORD)
     if not record.parent.exists():
         record.parent.mkdir(parents=True)

@@ -27,7 +27,7 @@ from ansible.module_utils.facts.system.ssh_pub_keys import SshPubKeyFactCollecto
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import JAR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import find_processes_using_versions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import (
     accounts_probe,
     foreign_probe,
@@ -49,8 +49,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import read_command_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import detect_daemon_implementation
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 
 DOCUMENTATION = r"""
@@ -207,16 +207,16 @@ COLLECTORS = (
 )
 
 
-def listening(wanted: set[int], proc: Path = Path("/proc")) -> dict[int, dict[str, int]]:
+def find_listening_sockets(wanted: set[int], proc: Path = Path("/proc")) -> dict[int, dict[str, int]]:
     """Return the sockets that listen on the wanted ports: {port: {inode: uid}}."""
     found: dict[int, dict[str, int]] = {}
-    for entry in procfs.listening(proc):
+    for entry in procfs.listening_sockets(proc):
         if entry.local_port in wanted:
             found.setdefault(entry.local_port, {})[str(entry.inode)] = entry.uid
     return found
 
 
-def target(link: Path) -> str:
+def read_link_target(link: Path) -> str:
     """Return the target of a link in /proc/PID/fd, or an empty string if the descriptor has been closed."""
     try:
         return os.readlink(link)  # noqa: PTH115 - socket:[1] is not a path
@@ -224,51 +224,55 @@ def target(link: Path) -> str:
         return ""
 
 
-def unit_of(process: Path) -> str:
+def systemd_unit_of_process(process: Path) -> str:
     """Return the systemd service of a process, or an empty string if it has none."""
-    return "".join(procfs.services(process)[-1:])
+    return "".join(procfs.process_service_units(process)[-1:])
 
 
-def holders(inodes: set[str], proc: Path = Path("/proc")) -> dict[str, SocketProcess]:
+def find_socket_processes(inodes: set[str], proc: Path = Path("/proc")) -> dict[str, SocketProcess]:
     """Return the process that holds each socket: pid, name and systemd unit by inode.
 
     Processes of other users can be seen by root only, and in a container only with CAP_SYS_PTRACE.
     """
     result: dict[str, SocketProcess] = {}
     wanted = {f"socket:[{inode}]": inode for inode in inodes}
-    for process in procfs.processes(proc) if inodes else ():
+    for process in procfs.process_directories(proc) if inodes else ():
         try:
-            hit = [wanted[link] for link in map(target, (process / "fd").iterdir()) if link in wanted]
+            hit = [wanted[link] for link in map(read_link_target, (process / "fd").iterdir()) if link in wanted]
             if hit:
-                who: SocketProcess = {"pid": int(process.name), "name": procfs.name(process), "unit": unit_of(process)}
+                who: SocketProcess = {
+                    "pid": int(process.name),
+                    "name": procfs.process_name(process),
+                    "unit": systemd_unit_of_process(process),
+                }
                 result.update(dict.fromkeys(hit, who))
         except OSError:
             continue  # The process has exited, or access is denied.
     return result
 
 
-def units_of(uid: int, proc: Path = Path("/proc")) -> list[str]:
+def systemd_units_of_user(uid: int, proc: Path = Path("/proc")) -> list[str]:
     """Return the systemd services in which a user has processes.
 
     If the process that holds a socket is hidden, these services are the candidates for the socket's owner.
     """
     found = set()
-    for process in procfs.processes(proc):
+    for process in procfs.process_directories(proc):
         try:
             if process.stat().st_uid == uid:
-                found.add(unit_of(process))
+                found.add(systemd_unit_of_process(process))
         except OSError:
             continue
     return sorted(found - {""})
 
 
-def ports(wanted: list[int]) -> dict[str, PortHolder]:
+def find_port_owners(wanted: list[int]) -> dict[str, PortHolder]:
     """Return the owner of each listening port, with the keys ``user``, ``pid``, ``name`` and ``unit``.
 
     If the owning process is hidden, ``pid`` is 0. The extra key ``units`` then lists the systemd services that run processes as ``user``.
     """
-    found = listening(set(wanted))
-    who = holders({inode for sockets in found.values() for inode in sockets})
+    found = find_listening_sockets(set(wanted))
+    who = find_socket_processes({inode for sockets in found.values() for inode in sockets})
     result: dict[str, PortHolder] = {}
     for port, sockets in found.items():
         inode = next((inode for inode in sorted(sockets) if inode in who), min(sockets))
@@ -281,11 +285,11 @@ def ports(wanted: list[int]) -> dict[str, PortHolder]:
             process = who[inode]
             result[str(port)] = {"user": user, "pid": process["pid"], "name": process["name"], "unit": process["unit"]}
         else:
-            result[str(port)] = {"user": user, "pid": 0, "name": "", "unit": "", "units": units_of(uid)}
+            result[str(port)] = {"user": user, "pid": 0, "name": "", "unit": "", "units": systemd_units_of_user(uid)}
     return result
 
 
-def memory_mb() -> int:
+def usable_memory_mb() -> int:
     """Return the usable memory in MiB: the smaller of the machine's total memory and the cgroup memory limit."""
     text = Path("/proc/meminfo").read_text()
     match = re.search(r"^MemTotal:\s+(\d+) kB", text, re.MULTILINE)
@@ -309,7 +313,7 @@ def usable_cores(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
     return cores
 
 
-def disk(path: str) -> DiskSpace:
+def measure_disk_space(path: str) -> DiskSpace:
     """Return the device id and the free MiB of a directory's file system. For a missing directory, use its nearest existing parent."""
     place = Path(path)
     while not place.exists() and place != place.parent:
@@ -318,7 +322,7 @@ def disk(path: str) -> DiskSpace:
     return {"path": path, "device": place.stat().st_dev, "free_mb": stat.f_bavail * stat.f_frsize // 2**20}
 
 
-def noexec(path: str) -> bool:
+def is_mounted_noexec(path: str) -> bool:
     """Return whether a directory, or its nearest existing parent, is mounted noexec."""
     place = Path(path)
     while not place.exists() and place != place.parent:
@@ -326,13 +330,13 @@ def noexec(path: str) -> bool:
     return bool(os.statvfs(place).f_flag & os.ST_NOEXEC)
 
 
-def resolve(names: list[str]) -> dict[str, list[str]]:
+def resolve_host_names(names: list[str]) -> dict[str, list[str]]:
     """Return the IPv4 addresses of each name. The list is empty if the lookup fails or times out."""
     results = tcp_probe.look_up_in_parallel(lambda name: tcp_probe.resolve_in_family(name, socket.AF_INET), names, RESOLVE_SECONDS)
     return {name: sorted(addresses or ()) for name, addresses in results.items()}
 
 
-def distribution() -> Distribution:
+def read_os_release() -> Distribution:
     """Return name and version from os-release."""
     try:
         text = Path("/etc/os-release").read_text()
@@ -342,7 +346,7 @@ def distribution() -> Distribution:
     return {"id": fields.get("ID", ""), "version": fields.get("VERSION_ID", ""), "name": fields.get("PRETTY_NAME", "")}
 
 
-def java_release(home: str) -> str:
+def read_java_version(home: str) -> str:
     """Return the Java version from a JRE's `release` file.
 
     Return "missing" if the JRE has no executable bin/java, and an empty string if the version cannot be read.
@@ -370,7 +374,7 @@ def python_version(path: str) -> str:
     return done.stdout.strip() if done.returncode == 0 else "missing"
 
 
-def running_daemons(units: list[str]) -> dict[str, list[bytes]]:
+def daemon_command_lines(units: list[str]) -> dict[str, list[bytes]]:
     """Return the command line of each unit that runs sparkd or one of Apache's daemons."""
     found = {}
     for unit in units:
@@ -380,17 +384,17 @@ def running_daemons(units: list[str]) -> dict[str, list[bytes]]:
         except (OSError, subprocess.SubprocessError):
             continue
         pid = done.stdout.strip()
-        found[unit] = command_line(int(pid)) if pid.isdigit() else []
-    return {unit: arguments for unit, arguments in found.items() if daemon_kind(arguments)}
+        found[unit] = read_command_line(int(pid)) if pid.isdigit() else []
+    return {unit: arguments for unit, arguments in found.items() if detect_daemon_implementation(arguments)}
 
 
-def installed(root: str, link: str) -> str:
+def installed_spark_version(root: str, link: str) -> str:
     """Return the Spark version that the link points to, or an empty string if the target was not installed by this project."""
     name = Path(os.path.realpath(link)).name if root and Path(link).is_symlink() else ""
     return name.removeprefix("spark-") if name.startswith("spark-") else ""
 
 
-def master(endpoint: str) -> MasterFacts:
+def query_master(endpoint: str) -> MasterFacts:
     """Return a master's status, active applications and running drivers, or an empty mapping if it does not respond."""
     try:
         page = pages.read_master(endpoint, ASK_SECONDS)
@@ -433,42 +437,42 @@ def gather_facts(module: AnsibleModule) -> dict[str, Any]:
     return facts
 
 
-def measure(wanted: ProbeArguments) -> HostFacts:
+def collect_host_measurements(wanted: ProbeArguments) -> HostFacts:
     """Return all measurements of this host."""
-    command_lines = running_daemons(wanted["units"])
-    daemons = {unit: daemon_kind(arguments) for unit, arguments in command_lines.items()}
-    spark_users = users(wanted["spark_root"], "spark-", wanted["spark_home"]) if wanted["spark_root"] else []
+    command_lines = daemon_command_lines(wanted["units"])
+    daemons = {unit: detect_daemon_implementation(arguments) for unit, arguments in command_lines.items()}
+    spark_users = find_processes_using_versions(wanted["spark_root"], "spark-", wanted["spark_home"]) if wanted["spark_root"] else []
     return {
         "time": time.time(),
         "root": os.geteuid() == 0,
         "python": list(sys.version_info[:3]),
         "systemd": Path("/run/systemd/system").is_dir(),
-        "memory_mb": memory_mb(),
+        "memory_mb": usable_memory_mb(),
         "cores": os.cpu_count() or 0,
         "usable_cores": usable_cores(),
-        "disks": [disk(path) for path in wanted["paths"]],
-        "ports": ports(wanted["ports"]),
-        "names": resolve(wanted["names"]),
-        "distribution": distribution(),
+        "disks": [measure_disk_space(path) for path in wanted["paths"]],
+        "ports": find_port_owners(wanted["ports"]),
+        "names": resolve_host_names(wanted["names"]),
+        "distribution": read_os_release(),
         "myid": read_text(wanted["myid_file"]),
-        "java": java_release(wanted["java_home"]),
+        "java": read_java_version(wanted["java_home"]),
         "sparkd_python": python_version(wanted["sparkd_python"]),
         "machine": platform.machine(),
         "cpu_flags": cpu_flags(),
         "daemons": daemons,
-        "sparkd_releases": {unit: release_probe.running_release(unit, arguments) for unit, arguments in command_lines.items()},
-        "foreign": foreign_probe.probe(wanted["foreign"]),
-        "storage": paths_probe.probe(wanted["storage"]),
-        "security": security_probe.probe(wanted["security"]),
-        "accounts": accounts_probe.probe(wanted["accounts"]),
-        "launcher": launcher_probe.probe(wanted["launcher"]),
-        "layout": layout_probe.probe(wanted["layout"]),
-        "deployment": record_file.read(),
-        "master": master(wanted["master_page"]) if wanted["master_page"] and "spark-master.service" in daemons else {},
+        "sparkd_releases": {unit: release_probe.running_sparkd_release(unit, arguments) for unit, arguments in command_lines.items()},
+        "foreign": foreign_probe.probe_foreign_software(wanted["foreign"]),
+        "storage": paths_probe.probe_storage_paths(wanted["storage"]),
+        "security": security_probe.probe_security_settings(wanted["security"]),
+        "accounts": accounts_probe.probe_accounts(wanted["accounts"]),
+        "launcher": launcher_probe.probe_launcher_prerequisites(wanted["launcher"]),
+        "layout": layout_probe.probe_deployed_layout(wanted["layout"]),
+        "deployment": record_file.read_record(),
+        "master": query_master(wanted["master_page"]) if wanted["master_page"] and "spark-master.service" in daemons else {},
         "hostname": socket.gethostname(),
         "programs": {name: shutil.which(name) or "" for name in wanted["programs"]},
-        "noexec": noexec(wanted["tmp_dir"]) if wanted["tmp_dir"] else False,
-        "spark_installed": installed(wanted["spark_root"], wanted["spark_home"]),
+        "noexec": is_mounted_noexec(wanted["tmp_dir"]) if wanted["tmp_dir"] else False,
+        "spark_installed": installed_spark_version(wanted["spark_root"], wanted["spark_home"]),
         "spark_has_connect": bool(wanted["spark_home"]) and any(Path(wanted["spark_home"]).glob(JAR)),
         "spark_has_s3": any(jar for word in ("aws", "s3") for jar in Path(wanted["spark_home"]).glob(f"jars/*{word}*")),
         "python_packages": any(path.name.startswith(("env-", "3.")) for path in Path("/opt/spark-ha/packages").glob("*")),
@@ -479,8 +483,8 @@ def measure(wanted: ProbeArguments) -> HostFacts:
 def main() -> None:
     """Run the module."""
     module = AnsibleModule(argument_spec=ARGUMENT_SPEC, supports_check_mode=True)
-    network_probe.stop()  # The listeners of an interrupted run would occupy the services' ports.
-    module.exit_json(changed=False, facts=measure(module.params), ansible_facts=gather_facts(module))
+    network_probe.stop_test_listeners()  # The listeners of an interrupted run would occupy the services' ports.
+    module.exit_json(changed=False, facts=collect_host_measurements(module.params), ansible_facts=gather_facts(module))
 
 
 if __name__ == "__main__":

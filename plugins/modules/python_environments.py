@@ -18,7 +18,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import INTERPRETER_PREFIX, LINK, RETIRED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import LAUNCHER, LOCK, NAME, PREFIX
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER, installed_checksum
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import find_processes_using_versions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 
 DOCUMENTATION = r"""
@@ -89,12 +89,12 @@ DESCRIBE = "import os, platform, sys; print('%d.%d-%s' % (*sys.version_info[:2],
 PATCH = "import sys; print(sys.version_info[2])"
 
 
-def text_of(path: Path) -> str:
+def read_text_or_empty(path: Path) -> str:
     """Return a file's text, or an empty string if the file does not exist."""
     return path.read_text(encoding="utf-8") if path.is_file() else ""
 
 
-def relink(directory: Path, template: Path) -> None:
+def update_interpreter_links(directory: Path, template: Path) -> None:
     """Move a new virtual environment's links and configuration into an existing one, in which jobs may be starting Python."""
     links = [path for path in (template / "bin").iterdir() if path.is_symlink()]
     # The relative links point to the absolute link, which must therefore exist first.
@@ -103,11 +103,11 @@ def relink(directory: Path, template: Path) -> None:
     (template / "pyvenv.cfg").replace(directory / "pyvenv.cfg")
 
 
-def finish(module: AnsibleModule, directory: Path, interpreter: str) -> None:
+def finalize_virtual_environment(module: AnsibleModule, directory: Path, interpreter: str) -> None:
     """Turn unpacked packages into a virtual environment. `interpreter` is the output of DESCRIBE."""
     os.umask(0o022)
     target, _, python = interpreter.partition(" ")
-    is_compiled = text_of(directory / STAMP).startswith(f"{target} ")
+    is_compiled = read_text_or_empty(directory / STAMP).startswith(f"{target} ")
     if is_compiled:
         # While the links change, the environment is not complete for the previous interpreter either.
         atomic_files.write(directory / STAMP, f"{target} ".encode(), durable=True)
@@ -115,7 +115,7 @@ def finish(module: AnsibleModule, directory: Path, interpreter: str) -> None:
     if (directory / "bin").exists():
         with tempfile.TemporaryDirectory(dir=directory) as template:
             module.run_command([*create, template], check_rc=True)
-            relink(directory, Path(template))
+            update_interpreter_links(directory, Path(template))
     else:
         module.run_command([*create, str(directory)], check_rc=True)
     # A power cut may have truncated the bytecode of an earlier attempt, and compileall checks only the header.
@@ -126,7 +126,7 @@ def finish(module: AnsibleModule, directory: Path, interpreter: str) -> None:
     atomic_files.write(directory / STAMP, interpreter.encode(), durable=True)
 
 
-def active_work(endpoint: str) -> dict[str, Any]:
+def query_active_workloads(endpoint: str) -> dict[str, Any]:
     """Return the results `applications` and `jobs`. Each is None unless the master is the leader and reports the complete list."""
     try:
         page = pages.read_master(endpoint, 10) if endpoint else None
@@ -158,13 +158,13 @@ def describe_environments(module: AnsibleModule, root: Path, interpreter: str) -
         "target": target,
         "executable": executable,
         "patch": int(module.run_command([executable, "-I", "-c", PATCH], check_rc=True)[1]) if executable else 0,
-        "current": "".join(NAME.findall(text_of(launcher))),
+        "current": "".join(NAME.findall(read_text_or_empty(launcher))),
         "activated": launcher.stat().st_mtime if launcher.exists() else 0,
         "installed": installed,
-        "complete": [name for name in intact if interpreter and text_of(root / name / STAMP) == interpreter],
-        "linked": [name for name in intact if text_of(root / name / STAMP).startswith(f"{target} ")],
-        "locks": {name: text_of(root / name / LOCK) for name in installed if module.params["locks"]},
-        "users": users(str(root), PREFIX),
+        "complete": [name for name in intact if interpreter and read_text_or_empty(root / name / STAMP) == interpreter],
+        "linked": [name for name in intact if read_text_or_empty(root / name / STAMP).startswith(f"{target} ")],
+        "locks": {name: read_text_or_empty(root / name / LOCK) for name in installed if module.params["locks"]},
+        "users": find_processes_using_versions(str(root), PREFIX),
     }
 
 
@@ -173,16 +173,16 @@ def unused_interpreters(root: Path, names: list[str], proc: Path = Path("/proc")
     executables = [link.resolve() for link in (root / LINK, *root.glob(f"{PREFIX}*/bin/python3"))]
     linked_directories = {parent for path in executables for parent in path.parents}
     unused = [name for name in names if (root / name).resolve() not in linked_directories]
-    for process in procfs.processes(proc):
+    for process in procfs.process_directories(proc):
         if not unused:
             break
         # The link `exe` of another user's process needs CAP_SYS_PTRACE, which root can lack in a container.
-        mapped_files = os.fsdecode(procfs.read(process / "maps"))
+        mapped_files = os.fsdecode(procfs.read_proc_file(process / "maps"))
         unused = [name for name in unused if f"{(root / name).resolve()}/" not in mapped_files]
     return unused
 
 
-def describe_extra(module: AnsibleModule, root: Path) -> dict[str, Any]:
+def describe_extra_python(module: AnsibleModule, root: Path) -> dict[str, Any]:
     """Return the state of one of python_extra_versions."""
     link = root / LINK
     interpreters = sorted(path.name for path in root.glob(f"{INTERPRETER_PREFIX}*"))
@@ -192,24 +192,26 @@ def describe_extra(module: AnsibleModule, root: Path) -> dict[str, Any]:
         "link": str(link.readlink()) if link.is_symlink() else "",
         "interpreters": interpreters,
         "unused_interpreters": unused_interpreters(root, interpreters),
-        "programs": sorted({str(user["program"]) for user in users(str(root.parent), "") if user["version"] == root.name}),
+        "programs": sorted(
+            {str(user["program"]) for user in find_processes_using_versions(str(root.parent), "") if user["version"] == root.name}
+        ),
         "retired": (root / RETIRED).exists(),
-        "retired_jobs": json.loads(text_of(root / RETIRED) or "null"),
+        "retired_jobs": json.loads(read_text_or_empty(root / RETIRED) or "null"),
     }
 
 
-def report(module: AnsibleModule) -> dict[str, Any]:
+def finalize_and_report_environments(module: AnsibleModule) -> dict[str, Any]:
     """Return the module result. Raises OSError."""
     root = Path(module.params["root"])
     interpreter = describe_interpreter(module, module.params["python"], must_run=True)
     changed = bool(module.params["finish"]) and not module.check_mode
     if changed:
-        finish(module, root / module.params["finish"], interpreter)
+        finalize_virtual_environment(module, root / module.params["finish"], interpreter)
     return {
         "changed": changed,
         **describe_environments(module, root, interpreter),
-        **active_work(module.params["master_page"]),
-        "extras": {path.name: describe_extra(module, path) for path in sorted(root.glob("3.[0-9][0-9]"))},
+        **query_active_workloads(module.params["master_page"]),
+        "extras": {path.name: describe_extra_python(module, path) for path in sorted(root.glob("3.[0-9][0-9]"))},
     }
 
 
@@ -219,7 +221,7 @@ def main() -> None:
     options = {"root": {"type": "path", "required": True}, "locks": {"type": "bool", "default": False}, **texts}
     module = AnsibleModule(argument_spec=options, supports_check_mode=True)
     try:
-        module.exit_json(**report(module))
+        module.exit_json(**finalize_and_report_environments(module))
     except OSError as error:
         module.fail_json(msg=f"The environments in {module.params['root']} could not be read or written: {error}")
 

@@ -6,7 +6,10 @@ from __future__ import annotations
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.paths_probe import recovery_state, run_as
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.paths_probe import (
+    read_recovery_directory_state,
+    run_as_user,
+)
 
 DOCUMENTATION = r"""
 module: recovery_marker
@@ -65,7 +68,7 @@ def main() -> None:
         supports_check_mode=True,
     )
     directory, user, group, create = (module.params[name] for name in ("directory", "user", "group", "create"))
-    marker, state = f"{directory}/{RECOVERY_MARKER}", recovery_state(directory, user, group)
+    marker, state = f"{directory}/{RECOVERY_MARKER}", read_recovery_directory_state(directory, user, group)
     if state["marked"] or module.check_mode:
         module.exit_json(changed=create and not state["marked"], path=marker)
     if not create and not state["cluster"]:
@@ -74,7 +77,7 @@ def main() -> None:
             "Mount the shared file system on every master, and run the playbook again with all masters."
         )
     script = 'umask 027 && mkdir -p -- "$1" && touch -- "$2" && sync --data -- "$2"'
-    done = run_as(user, group, ["sh", "-c", script, "sh", directory, marker])
+    done = run_as_user(user, group, ["sh", "-c", script, "sh", directory, marker])
     if done.returncode:
         module.fail_json(msg=f"The user {user} cannot create {marker}: {done.stderr.strip()}. Give this user write access to {directory}.")
     module.exit_json(changed=True, path=marker)

@@ -66,7 +66,7 @@ def main() -> None:
         supports_check_mode=True,
     )
     try:
-        units = {options["unit"]: Service(options, module.params["forecast"]).probe() for options in module.params["units"]}
+        units = {options["unit"]: Service(options, module.params["forecast"]).probe_service_state() for options in module.params["units"]}
     except UnitError as error:
         module.fail_json(msg=str(error))
     module.exit_json(changed=False, units=units)

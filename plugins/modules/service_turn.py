@@ -12,16 +12,16 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.rules import driver_refusal
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.rules import driver_loss_error
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import read_command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import OPTIONS, Health, Service, UnitError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
     Plan,
     Unit,
     Wish,
-    daemon_kind,
-    decide,
-    loses_drivers,
+    detect_daemon_implementation,
+    plan_unit_action,
+    would_stop_lose_drivers,
 )
 
 DOCUMENTATION = r"""
@@ -235,33 +235,35 @@ SAFETY = {
 }
 
 
-def protect_drivers(module: AnsibleModule, service: Service, daemons: str, health: Health) -> None:
+def fail_if_drivers_at_risk(module: AnsibleModule, service: Service, daemons: str, health: Health) -> None:
     """Fail if stopping this master would lose active drivers.
 
     In check mode, the restart may be needed only because of file changes that were not really made. In that case, warn instead.
     """
-    accepted = module.params["accept_driver_loss"] or not loses_drivers(daemons, module.params["daemons"])
-    if message := driver_refusal(health.status, health.drivers, accepted, health.unlisted_drivers):
+    accepted = module.params["accept_driver_loss"] or not would_stop_lose_drivers(daemons, module.params["daemons"])
+    if message := driver_loss_error(health.status, health.drivers, accepted, health.unlisted_drivers):
         if not service.stale_by_forecast:
             module.fail_json(msg=message, drivers=health.drivers)
         module.warn(message)
 
 
-def protect_cluster(module: AnsibleModule, service: Service) -> None:
+def fail_if_cluster_at_risk(module: AnsibleModule, service: Service) -> None:
     """Fail if stopping the service now would cause an outage or kill running work. In check mode, warn instead."""
     cluster = module.params["safety"]
-    if cluster and (reason := service.hazard(cluster, module.params["repair"], 0.0 if module.check_mode else cluster["timeout"])):
+    if cluster and (
+        reason := service.wait_until_safe_to_stop(cluster, module.params["repair"], 0.0 if module.check_mode else cluster["timeout"])
+    ):
         if not module.check_mode:
             module.fail_json(msg=reason)
         module.warn(f"A real run would stop here. {reason}")
 
 
-def probe(module: AnsibleModule, service: Service) -> dict[str, Any]:
+def probe_service(module: AnsibleModule, service: Service) -> dict[str, Any]:
     """Return the state of the service."""
-    state: dict[str, Any] = service.probe()
+    state: dict[str, Any] = service.probe_service_state()
     if module.params["refuse_drivers"] and (state["needs_restart"] or module.params["planned"]):
         health = Health(True, "", status=state["status"], drivers=state["drivers"], unlisted_drivers=state["unlisted_drivers"])
-        protect_drivers(module, service, state["daemons"], health)
+        fail_if_drivers_at_risk(module, service, state["daemons"], health)
     return state
 
 
@@ -279,22 +281,22 @@ def validate_unit(module: AnsibleModule, service: Service, unit: Unit, plan: Pla
     """Fail if the unit belongs to other software. Raises UnitError if the unit must run but is masked or missing."""
     # Never change a unit of the same name that other software installed. start.yml, stop.yml and restart.yml rely on this test, because
     # they run no preflight checks. Skip it in check mode: a real run of site.yml would have replaced the unit before this point.
-    if (plan.changes or files_to_remove(module.params)) and not module.check_mode and service.foreign(unit):
+    if (plan.has_changes or files_to_remove(module.params)) and not module.check_mode and service.is_foreign_unit(unit):
         module.fail_json(
             msg=f"spark-ha did not install {unit.fragment_path}, so {service.unit} was not changed. "
             "Run ansible-playbook site.yml, which lists the conflicts on this host and explains how to resolve them."
         )
     if unit.load_state == "masked" and module.params["state"] not in ("stopped", "absent"):
-        raise service.error(f"the unit is masked; run systemctl unmask {service.unit} to allow it to start")
-    if plan.action in ("start", "restart") and not unit.exists and not module.check_mode:
-        raise service.error(f"there is no such unit to start (LoadState={unit.load_state}); run site.yml to install it")
+        raise service.build_unit_error(f"the unit is masked; run systemctl unmask {service.unit} to allow it to start")
+    if plan.action in ("start", "restart") and not unit.is_loaded and not module.check_mode:
+        raise service.build_unit_error(f"there is no such unit to start (LoadState={unit.load_state}); run site.yml to install it")
 
 
-def protect_running_service(module: AnsibleModule, service: Service, unit: Unit) -> Health:
+def require_safe_to_stop(module: AnsibleModule, service: Service, unit: Unit) -> Health:
     """Fail if the running service must not stop now. Otherwise return its health before the stop."""
-    protect_cluster(module, service)
-    health = service.health(unit)
-    protect_drivers(module, service, daemon_kind(command_line(unit.main_pid)), health)
+    fail_if_cluster_at_risk(module, service)
+    health = service.query_health(unit)
+    fail_if_drivers_at_risk(module, service, detect_daemon_implementation(read_command_line(unit.main_pid)), health)
     return health
 
 
@@ -305,12 +307,12 @@ def files_to_remove(params: dict[str, Any]) -> list[Path]:
     return [Path(path) for path in params["files"] if os.path.lexists(path)]
 
 
-def carry_out(service: Service, unit: Unit, plan: Plan, files: list[Path], wait: str) -> str:
+def apply_plan_and_wait(service: Service, unit: Unit, plan: Plan, files: list[Path], wait: str) -> str:
     """Apply the plan and delete the files. After a start, wait for the service and return the description of its health."""
-    service.apply(plan, unit.invocation if unit.running else "")
+    service.apply_plan(plan, unit.invocation if unit.is_running else "")
     if files:
-        service.remove(files)
-    return service.wait(wait) if plan.action in ("start", "restart") else ""
+        service.remove_unit(files)
+    return service.wait_until_ready(wait) if plan.action in ("start", "restart") else ""
 
 
 def describe_change(unit_name: str, plan: Plan, files: list[Path]) -> str:
@@ -320,19 +322,19 @@ def describe_change(unit_name: str, plan: Plan, files: list[Path]) -> str:
     return "".join(f"{unit_name}: {line}\n" for line in lines)
 
 
-def change(module: AnsibleModule, service: Service) -> dict[str, Any]:
+def apply_desired_state(module: AnsibleModule, service: Service) -> dict[str, Any]:
     """Bring the unit to the desired state and return the result. Raises UnitError."""
     started = time.monotonic()
-    unit = service.show()
-    plan = decide(unit, service.stale(unit), desired_state(module.params))
+    unit = service.read_unit_state()
+    plan = plan_unit_action(unit, service.find_restart_reason(unit), desired_state(module.params))
     validate_unit(module, service, unit, plan)
     before = Health(False, "")
-    if plan.action in ("restart", "stop") and unit.running and service.check:
-        before = protect_running_service(module, service, unit)
+    if plan.action in ("restart", "stop") and unit.is_running and service.check:
+        before = require_safe_to_stop(module, service, unit)
     files = files_to_remove(module.params)
-    seen = "" if module.check_mode else carry_out(service, unit, plan, files, module.params["wait"])
+    seen = "" if module.check_mode else apply_plan_and_wait(service, unit, plan, files, module.params["wait"])
     result: dict[str, Any] = {
-        "changed": plan.changes or bool(files),
+        "changed": plan.has_changes or bool(files),
         "action": plan.action,
         "restarted": plan.action == "restart",
         "reason": plan.reason,
@@ -375,15 +377,15 @@ def main() -> None:
     try:
         match module.params["state"]:
             case "probe":
-                result |= probe(module, service)
+                result |= probe_service(module, service)
             case "ready":
-                result["seen"] = "" if module.check_mode else service.wait(module.params["wait"])
+                result["seen"] = "" if module.check_mode else service.wait_until_ready(module.params["wait"])
             case "check":
-                protect_cluster(module, service)
+                fail_if_cluster_at_risk(module, service)
             case _:
-                result = change(module, service)
+                result = apply_desired_state(module, service)
     except UnitError as error:
-        module.fail_json(msg=service.explain(error, module.params["masked_directories"]), service_failed=True)
+        module.fail_json(msg=service.format_error_with_journal(error, module.params["masked_directories"]), service_failed=True)
     module.exit_json(**result)
 
 

@@ -15,25 +15,25 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
     Bundle,
     Checksum,
     cache_lock,
-    digest_of,
+    fetch_origin_checksum,
     fetch_verified,
-    origin_checksum,
+    file_digest,
     parse_checksum,
-    public_url,
-    seal,
-    sealed,
+    read_valid_cache_record,
+    strip_url_secrets,
     verify_file,
+    write_cache_record,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout import (
     LAYOUT,
-    repack,
-    verified_recipe,
-    zookeeper_tar,
+    repack_distribution,
+    verified_cache_key_prefix,
+    write_zookeeper_tar,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import (
-    build_environment,
     download,
-    setuptools_wheel,
+    fetch_setuptools_wheel,
+    prepare_build_environment,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
@@ -125,7 +125,7 @@ origin:
 """
 
 
-def pip_download(version: str, checksum: Checksum | None, folder: Path, cache: Path) -> tuple[Path, str]:
+def download_pyspark_with_pip(version: str, checksum: Checksum | None, folder: Path, cache: Path) -> tuple[Path, str]:
     """Download the pyspark package with this Python's pip, so that the user's pip configuration (index, proxy, CA) applies.
 
     Raises ArtifactError with the end of pip's output.
@@ -138,7 +138,7 @@ def pip_download(version: str, checksum: Checksum | None, folder: Path, cache: P
     options = ["--no-deps", "--no-binary=pyspark", "--require-hashes"]
     # pip runs the package's setup.py to read the metadata, which needs setuptools.
     try:
-        environment = build_environment(setuptools_wheel(cache), folder)
+        environment = prepare_build_environment(fetch_setuptools_wheel(cache), folder)
         options.append("--no-build-isolation")
     except ArtifactError:
         # The pinned setuptools wheel is unavailable. Try the installed setuptools; if that is unsuitable, pip reports the error below.
@@ -149,7 +149,7 @@ def pip_download(version: str, checksum: Checksum | None, folder: Path, cache: P
     return found[0], f"pyspark=={version} {checksum}"
 
 
-def archive_download(params: dict[str, Any], checksum: Checksum | None, folder: Path) -> tuple[Path, str]:
+def download_apache_archive(params: dict[str, Any], checksum: Checksum | None, folder: Path) -> tuple[Path, str]:
     """Fetch Apache's tarball from the first mirror that has it. Raises ArtifactError with the reason per mirror."""
     version = params["version"]
     name = f"spark-{version}-bin-hadoop3.tgz"
@@ -157,12 +157,12 @@ def archive_download(params: dict[str, Any], checksum: Checksum | None, folder: 
     if not urls:
         raise ArtifactError("spark_source is archive and spark_mirrors is empty. Add at least https://archive.apache.org/dist")
     if checksum is None:
-        checksum = origin_checksum(urls, timeout=min(15, params["timeout"]))
+        checksum = fetch_origin_checksum(urls, timeout=min(15, params["timeout"]))
     url = fetch_verified(urls, checksum, folder / name, timeout=params["timeout"])
     return folder / name, f"{url} {checksum}"
 
 
-def local_file(params: dict[str, Any], checksum: Checksum | None) -> tuple[Path, str]:
+def verify_local_archive(params: dict[str, Any], checksum: Checksum | None) -> tuple[Path, str]:
     """Return the local file and its origin, after verifying the file if a checksum is given. Raises ArtifactError."""
     if not params["path"]:
         raise ArtifactError("spark_source is local and spark_local_file is empty. Set it to the distribution's path on the controller.")
@@ -174,7 +174,7 @@ def local_file(params: dict[str, Any], checksum: Checksum | None) -> tuple[Path,
     return path, f"local file {path.name}"
 
 
-def recipe(params: dict[str, Any]) -> str:
+def distribution_cache_key(params: dict[str, Any]) -> str:
     """Return the cache key that identifies the requested distribution.
 
     The key always contains the Spark version. If a checksum is configured, the key contains it and ignores the download source.
@@ -190,91 +190,91 @@ def recipe(params: dict[str, Any]) -> str:
     return " ".join(parts)
 
 
-def cached(path: Path, wanted: str, prefix: str = "") -> tuple[str, dict[str, str]] | None:
+def find_cached_archive(path: Path, wanted: str, prefix: str = "") -> tuple[str, dict[str, str]] | None:
     """Return the SHA-256 and the metadata of a cached file, or None if it is missing or was built for another request.
 
     The file's stored cache key must equal ``wanted`` or start with ``prefix``.
     """
-    found = sealed(path)
+    found = read_valid_cache_record(path)
     recipe = found[1].get("recipe", "") if found else ""
     return found if recipe == wanted or (prefix and recipe.startswith(prefix)) else None
 
 
-def from_bundle(params: dict[str, Any], dest: Path, accepted: str) -> tuple[str, dict[str, str]]:
+def copy_archive_from_bundle(params: dict[str, Any], dest: Path, accepted: str) -> tuple[str, dict[str, str]]:
     """Copy the Spark archive from the offline bundle to `dest`, and return its SHA-256 and metadata.
 
     Raises ArtifactError if the bundle lacks the archive, or if the archive's cache key does not start with `accepted`.
     """
     bundle, name = Bundle(params["bundle"]), f"spark/{dest.name}"
     if not {name, f"{name}.json"} <= bundle.digests.keys():
-        present = [Path(other).stem.removeprefix("spark-") for other in bundle.names("spark") if other.endswith(".tar")]
-        raise bundle.lacks(f"Spark {params['version']} (it has {', '.join(present) or 'no Spark'})")
-    facts: dict[str, str] = json.loads(bundle.verified(f"{name}.json").read_text(encoding="utf-8"))
+        present = [Path(other).stem.removeprefix("spark-") for other in bundle.list_bundle_files("spark") if other.endswith(".tar")]
+        raise bundle.missing_software_error(f"Spark {params['version']} (it has {', '.join(present) or 'no Spark'})")
+    facts: dict[str, str] = json.loads(bundle.verified_path(f"{name}.json").read_text(encoding="utf-8"))
     if not facts["recipe"].startswith(accepted):
         wanted = params["checksum"] or f"the source {params['source']}"
-        raise bundle.lacks(f"Spark {params['version']} with {wanted} (its archive was prepared as: {facts['recipe']})")
-    bundle.copy(name, dest)
+        raise bundle.missing_software_error(f"Spark {params['version']} with {wanted} (its archive was prepared as: {facts['recipe']})")
+    bundle.copy_bundle_file(name, dest)
     return bundle.digests[name], facts
 
 
-def entry(path: Path, sha256: str) -> dict[str, str]:
+def describe_archive(path: Path, sha256: str) -> dict[str, str]:
     """Return the description of an archive that the install tasks need."""
     return {"name": path.name, "path": str(path), "sha256": sha256}
 
 
-def prepare(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
+def prepare_spark_archives(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
     """Build the archives that the cache lacks, and return the module's result. Raises ArtifactError."""
     version, cache = params["version"], Path(params["cache_dir"])
     checksum = parse_checksum(params["checksum"]) if params["checksum"] else None
-    spark, wanted, changed = cache / f"spark-{version}.tar", recipe(params), False
+    spark, wanted, changed = cache / f"spark-{version}.tar", distribution_cache_key(params), False
 
     # A download from PyPI requires a checksum. Without a checksum, accept a cached archive that was verified when it was downloaded.
     # Users can then keep an older Spark version, or roll back to it, after setting spark_checksum for a newer version.
-    verified = verified_recipe(version) if params["source"] == "pypi" and not checksum else ""
+    verified = verified_cache_key_prefix(version) if params["source"] == "pypi" and not checksum else ""
 
     # With source=local, prefer the local file to the offline bundle. Use the bundle if the file does not exist on this controller.
     bundled = bool(params.get("bundle")) and not (params["source"] == "local" and Path(params["path"] or "").is_file())
     if bundled and params["source"] == "local" and not checksum:
         verified = f"layout {LAYOUT}, local {version} "
 
-    found = cached(spark, wanted, verified)
+    found = find_cached_archive(spark, wanted, verified)
     if check_mode and not found:
         return {"changed": True, "msg": f"would prepare {spark}"}
     with cache_lock(cache, f"spark-{version}"):
-        found = cached(spark, wanted, verified)  # A concurrent run may have built the archive while this run waited.
+        found = find_cached_archive(spark, wanted, verified)  # A concurrent run may have built the archive while this run waited.
         if not found and bundled:
-            found, changed = from_bundle(params, spark, verified or wanted), True
-            seal(spark, *found)
+            found, changed = copy_archive_from_bundle(params, spark, verified or wanted), True
+            write_cache_record(spark, *found)
         elif not found:
             with tempfile.TemporaryDirectory(prefix=f".spark-{version}.download-", dir=cache) as scratch:
                 if params["source"] == "pypi":
-                    source, origin = pip_download(version, checksum, Path(scratch), cache)
+                    source, origin = download_pyspark_with_pip(version, checksum, Path(scratch), cache)
                 elif params["source"] == "archive":
-                    source, origin = archive_download(params, checksum, Path(scratch))
+                    source, origin = download_apache_archive(params, checksum, Path(scratch))
                 else:
-                    source, origin = local_file(params, checksum)
+                    source, origin = verify_local_archive(params, checksum)
                 part = Path(scratch) / spark.name
                 release = f"{source.name} {checksum}" if checksum else origin
-                sha256, facts = repack(source, part, version, release)
+                sha256, facts = repack_distribution(source, part, version, release)
                 part.replace(spark)
             facts |= {"origin": origin, "recipe": wanted}
-            seal(spark, sha256, facts)
+            write_cache_record(spark, sha256, facts)
             found, changed = (sha256, facts), True
         sha256, facts = found
     small = cache / f"zookeeper-{facts['zookeeper_version']}-spark-{version}.tar"
     with cache_lock(cache, small.stem):
-        of_zookeeper = cached(small, sha256)
+        of_zookeeper = find_cached_archive(small, sha256)
         if not of_zookeeper:
-            if not changed and digest_of(spark) != sha256:
+            if not changed and file_digest(spark) != sha256:
                 raise ArtifactError(f"{spark} is damaged: remove it and run again.")
             part = small.with_name(f"{small.name}.part-0")
-            small_sha256 = zookeeper_tar(spark, part, facts)
+            small_sha256 = write_zookeeper_tar(spark, part, facts)
             part.replace(small)
             of_zookeeper = (small_sha256, facts | {"recipe": sha256})
-            seal(small, *of_zookeeper)
+            write_cache_record(small, *of_zookeeper)
             changed = True
     versions = {key: value for key, value in facts.items() if key.endswith("_version") or key == "origin"}
-    return {"changed": changed, "spark": entry(spark, sha256), "zookeeper": entry(small, of_zookeeper[0]), **versions}
+    return {"changed": changed, "spark": describe_archive(spark, sha256), "zookeeper": describe_archive(small, of_zookeeper[0]), **versions}
 
 
 def main() -> None:
@@ -294,9 +294,9 @@ def main() -> None:
     )
     params = dict(module.params)
     # Remove passwords from the URLs, because Ansible includes the module's parameters in the result.
-    module.params["mirrors"] = [public_url(url) for url in params["mirrors"]]
+    module.params["mirrors"] = [strip_url_secrets(url) for url in params["mirrors"]]
     try:
-        module.exit_json(**prepare(params, module.check_mode))
+        module.exit_json(**prepare_spark_archives(params, module.check_mode))
     except (ArtifactError, OSError) as error:
         module.fail_json(msg=str(error))
 

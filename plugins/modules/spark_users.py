@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import job_accounts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, Wanted, apply
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, Wanted, apply_plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
@@ -56,18 +56,18 @@ EXAMPLES = r"""
 """
 
 
-def lookup(by_name: Callable[[str], Any], by_id: Callable[[int], Any]) -> Callable[[str | int], Any]:
+def make_name_or_id_lookup(by_name: Callable[[str], Any], by_id: Callable[[int], Any]) -> Callable[[str | int], Any]:
     """Return a function that finds an entry by name or by id, or returns None."""
 
-    def find(key: str | int) -> Any:
+    def find_by_name_or_id(key: str | int) -> Any:
         with suppress(KeyError):
             return by_id(key) if isinstance(key, int) else by_name(key)
         return None
 
-    return find
+    return find_by_name_or_id
 
 
-def private_files(directory: Path, accounts: Sequence[job_accounts.Account], content: Mapping[str, Any]) -> list[Wanted]:
+def plan_private_files(directory: Path, accounts: Sequence[job_accounts.Account], content: Mapping[str, Any]) -> list[Wanted]:
     """Return the desired state of the private files. Root owns the directories, so that no account can redirect a write."""
     names = {account.name for account in accounts}
     plan = [Wanted(path, "absent") for path in sorted(directory.glob("*")) if path.name not in names]
@@ -102,14 +102,21 @@ def main() -> None:
     )
     given, directory = module.params, Path(module.params["directory"])
     host = job_accounts.Host(
-        lookup(pwd.getpwnam, pwd.getpwuid), lookup(grp.getgrnam, grp.getgrgid), lambda user: os.getgrouplist(user.pw_name, user.pw_gid)
+        make_name_or_id_lookup(pwd.getpwnam, pwd.getpwuid),
+        make_name_or_id_lookup(grp.getgrnam, grp.getgrgid),
+        lambda user: os.getgrouplist(user.pw_name, user.pw_gid),
     )
     try:
         accounts = [job_accounts.Account(**entry) for entry in given["accounts"]]
-        accounts = job_accounts.usable(host, accounts, given["daemons"], given["required"])
-        commands = job_accounts.locking(host, given["retired"])
-        commands += [command for account in accounts if account.uid for command in job_accounts.creation(host, account, given["retired"])]
-        commands += job_accounts.memberships(host, accounts, given["group"], given["submit_group"], given["spark_user"])
+        accounts = job_accounts.select_usable_accounts(host, accounts, given["daemons"], given["required"])
+        commands = job_accounts.account_lock_commands(host, given["retired"])
+        commands += [
+            command
+            for account in accounts
+            if account.uid
+            for command in job_accounts.account_creation_commands(host, account, given["retired"])
+        ]
+        commands += job_accounts.group_membership_commands(host, accounts, given["group"], given["submit_group"], given["spark_user"])
         commands += (
             [["userdel", user.pw_name] for user in pwd.getpwall() if user.pw_gecos == job_accounts.COMMENT] if given["purge"] else []
         )
@@ -122,13 +129,13 @@ def main() -> None:
                 # destroy.yml removes only what the record lists.
                 ownership.owned |= {str(directory), *([] if host.group(given["group"]) else [f"group:{given['group']}"])}
                 record.save(ownership, Path(record.FILE))
-                apply([Wanted(Path(job_accounts.HOMES), "directory", mode=0o755)], check=False)
+                apply_plan([Wanted(Path(job_accounts.HOMES), "directory", mode=0o755)], check=False)
             for command in commands:
                 code, _, errors = module.run_command([module.get_bin_path(command[0], required=True), *command[1:]])
                 if code:
                     raise ValueError(f"{command[0]} failed for {command[-1]}: {errors.strip()}. Correct this, and run the playbook again.")
-        plan = private_files(directory, accounts, json.loads(given["content"])) if accounts or is_ours else []
-        outcome = apply(plan, module.check_mode)
+        plan = plan_private_files(directory, accounts, json.loads(given["content"])) if accounts or is_ours else []
+        outcome = apply_plan(plan, module.check_mode)
     except (ValueError, PlanError, OSError) as error:
         module.fail_json(msg=str(error), invocation={})
     changes = [*map(shlex.join, commands), *(f"update {path}" for path in outcome.changed)]

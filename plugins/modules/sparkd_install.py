@@ -12,8 +12,8 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, Wanted, apply
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import UnpackError, place
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, Wanted, apply_plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import UnpackError, install_archive
 
 DOCUMENTATION = r"""
 module: sparkd_install
@@ -55,7 +55,7 @@ EXAMPLES = r"""
 def install(module: AnsibleModule) -> dict[str, Any]:
     """Return the module result. Raises PlanError, UnpackError, OSError."""
     dest, home = Path(module.params["dest"]), module.params["home"]
-    result = place({**module.params, "strip_components": 0}, module.check_mode)
+    result = install_archive({**module.params, "strip_components": 0}, module.check_mode)
     if result["needed"]:
         return result
     # Compile the bytecode now. The daemons cannot write .pyc files to this directory, and compiling at each start would delay a failover.
@@ -68,7 +68,7 @@ def install(module: AnsibleModule) -> dict[str, Any]:
         atomic_files.sync_tree(dest)
         atomic_files.write(dest / ".compiled", b"", durable=True)
     links = {home: os.path.relpath(dest, Path(home).parent), "/usr/local/bin/sparkd": f"{home}/bin/sparkd"}
-    outcome = apply([Wanted(Path(path), "link", target=target) for path, target in links.items()], module.check_mode)
+    outcome = apply_plan([Wanted(Path(path), "link", target=target) for path, target in links.items()], module.check_mode)
     result |= {"changed": result["changed"] or uncompiled or bool(outcome.changed), "rewritten": outcome.rewritten}
     return result | ({"diff": outcome.diff} if module._diff else {})
 

@@ -10,7 +10,12 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import UntrustedError, is_trusted, open_file, read_bytes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import (
+    UntrustedError,
+    has_trusted_owner,
+    open_file,
+    read_bytes,
+)
 
 DOCUMENTATION = r"""
 module: sparkd_secrets
@@ -91,7 +96,7 @@ UNICODE = ("spark", "admin", "users")
 LOGINS = ("admin", "users", "registry")
 
 
-def read(path: Path, limit: int) -> bytes:
+def read_root_owned_file(path: Path, limit: int) -> bytes:
     """Return the start of a file that root owns, in a directory that root owns. Raises OSError."""
     with open_file(path, root_only=True) as file:
         return bytes(file.read(limit))
@@ -112,13 +117,13 @@ def main() -> None:
     preferred = bool(module.params["preferred"]) and Path(module.params["preferred"], FILES["cluster"]).exists()
     directory = Path(module.params["preferred" if preferred else "directory"])
     names = list(FILES if preferred else module.params["names"] or FILES)
-    if not preferred and (module.params["preferred"] or not (directory.parent.exists() and is_trusted(directory.parent.stat()))):
+    if not preferred and (module.params["preferred"] or not (directory.parent.exists() and has_trusted_owner(directory.parent.stat()))):
         names = [name for name in names if name not in LOGINS]
     found, untrusted = {}, set()
     for name in names:
         path = directory / FILES[name]
         try:
-            value = read(path, LIMITS.get(name, LIMIT)).decode("utf-8" if name in UNICODE else "ascii").strip()
+            value = read_root_owned_file(path, LIMITS.get(name, LIMIT)).decode("utf-8" if name in UNICODE else "ascii").strip()
         except FileNotFoundError:
             continue
         except UntrustedError as error:

@@ -14,25 +14,25 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     cache_lock,
-    digest_of,
-    seal,
-    sealed,
+    file_digest,
+    read_valid_cache_record,
+    write_cache_record,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (
     Target,
     TreeError,
-    check_complete,
-    entry_point,
-    pack,
+    find_entry_point,
+    pack_archive,
+    read_source_files,
+    read_wheel_files,
     source_digest,
-    source_files,
-    wheel_files,
+    verify_wheel_is_complete,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import (
-    build_environment,
+    fetch_setuptools_wheel,
+    fetch_target_wheels,
+    prepare_build_environment,
     run_pip,
-    setuptools_wheel,
-    target_wheels,
 )
 
 DOCUMENTATION = r"""
@@ -88,7 +88,7 @@ trees:
 RECIPE = "1"
 
 
-def own_wheel(source: dict[str, bytes], cache: Path, bundle: str = "") -> Path:
+def build_sparkd_wheel(source: dict[str, bytes], cache: Path, bundle: str = "") -> Path:
     """Build the sparkd wheel, or reuse a cached wheel, and return its path. Raises ArtifactError, OSError.
 
     The build runs in a temporary copy of the source, so it leaves no files in the checkout.
@@ -96,7 +96,7 @@ def own_wheel(source: dict[str, bytes], cache: Path, bundle: str = "") -> Path:
     house = cache / "wheels" / f"sparkd-{source_digest(source)[:16]}"
     house.mkdir(parents=True, exist_ok=True)
     built = sorted(house.glob("sparkd-*.whl"))
-    if built and sealed(built[0]):
+    if built and read_valid_cache_record(built[0]):
         return built[0]
     with tempfile.TemporaryDirectory(dir=house, prefix=".build-") as scratch:
         copy = Path(scratch, "sparkd")
@@ -106,7 +106,7 @@ def own_wheel(source: dict[str, bytes], cache: Path, bundle: str = "") -> Path:
             path.write_bytes(content)
         dest = Path(scratch, "dist")
         options = ["--no-deps", "--no-index", "--no-build-isolation", f"--wheel-dir={dest}"]
-        environment = build_environment(setuptools_wheel(cache, bundle), Path(scratch))
+        environment = prepare_build_environment(fetch_setuptools_wheel(cache, bundle), Path(scratch))
         # A fixed timestamp makes the wheel reproducible. This is the earliest time that the zip format supports.
         environment["SOURCE_DATE_EPOCH"] = "315532800"
         run_pip(
@@ -115,33 +115,35 @@ def own_wheel(source: dict[str, bytes], cache: Path, bundle: str = "") -> Path:
         wheel = next(dest.glob("sparkd-*.whl"))
         final = house / wheel.name
         wheel.replace(final)
-    seal(final, digest_of(final), {})
+    write_cache_record(final, file_digest(final), {})
     return final
 
 
-def make(package: Path, targets: list[Target], python: str, cache: Path, bundle: str = "") -> tuple[bool, dict[str, dict[str, str]]]:
+def build_sparkd_archives(
+    package: Path, targets: list[Target], python: str, cache: Path, bundle: str = ""
+) -> tuple[bool, dict[str, dict[str, str]]]:
     """Return whether an archive had to be built, and the archives by target. Raises TreeError, ArtifactError, OSError."""
     lock = (package / "requirements.lock").read_text(encoding="utf-8")
-    source = source_files(package)
+    source = read_source_files(package)
     recipe = source_digest({**source, "python": python.encode(), "recipe": RECIPE.encode()})
     changed = False
     trees = {}
     for target in targets:
         index = cache / f"sparkd-{target}-{recipe[:16]}.name"
         path = cache / index.read_text(encoding="utf-8").strip() if index.exists() else None
-        if path is None or not (found := sealed(path)):
+        if path is None or not (found := read_valid_cache_record(path)):
             changed = True
-            wheel = own_wheel(source, cache, bundle)
-            own = wheel_files(wheel)
-            check_complete(source, own, "sparkd")
-            files = [own, *(wheel_files(item) for item in target_wheels(target, lock, cache, bundle))]
-            tree = pack(target, wheel.name.split("-")[1], entry_point(own, "sparkd"), files, python)
+            wheel = build_sparkd_wheel(source, cache, bundle)
+            own = read_wheel_files(wheel)
+            verify_wheel_is_complete(source, own, "sparkd")
+            files = [own, *(read_wheel_files(item) for item in fetch_target_wheels(target, lock, cache, bundle))]
+            tree = pack_archive(target, wheel.name.split("-")[1], find_entry_point(own, "sparkd"), files, python)
             path = cache / tree.name
             # If the run is interrupted, the next call of cache_lock deletes this partial file.
             part = cache / f"sparkd.{os.getpid()}.part-0"
             part.write_bytes(tree.content)
             part.replace(path)
-            seal(path, tree.sha256, {})
+            write_cache_record(path, tree.sha256, {})
             index.write_text(f"{path.name}\n", encoding="utf-8")
             found = (tree.sha256, {})
         trees[str(target)] = {"name": path.name, "path": str(path), "sha256": found[0]}
@@ -164,8 +166,8 @@ def main() -> None:
     cache = Path(params["cache_dir"])
     try:
         with cache_lock(cache, "sparkd"):
-            targets = [Target.parse(text) for text in params["targets"]]
-            changed, trees = make(Path(params["package"]), targets, params["python"], cache, params["bundle"] or "")
+            targets = [Target.parse_target(text) for text in params["targets"]]
+            changed, trees = build_sparkd_archives(Path(params["package"]), targets, params["python"], cache, params["bundle"] or "")
     except (ArtifactError, TreeError, OSError) as error:
         module.fail_json(msg=str(error))
     module.exit_json(changed=changed, trees=trees)

@@ -132,7 +132,7 @@ class Target:
     timeout: int
 
     @property
-    def entry(self) -> str:
+    def known_hosts_name(self) -> str:
         """The host's name in known_hosts."""
         return self.host if self.port == 22 else f"[{self.host}]:{self.port}"
 
@@ -141,12 +141,12 @@ class Target:
         return f"{self.host} port {self.port}"
 
 
-def fingerprint(key: paramiko.PKey) -> str:
+def key_fingerprint(key: paramiko.PKey) -> str:
     """Return a key's fingerprint as ssh-keygen prints it: SHA256 in base64 without padding."""
     return "SHA256:" + base64.b64encode(hashlib.sha256(key.asbytes()).digest()).decode().rstrip("=")
 
 
-def key_blob(line: str) -> tuple[str, str]:
+def parse_public_key(line: str) -> tuple[str, str]:
     """Return (type, base64) of a public key line. Raises Trouble if the line is not a public key."""
     fields = line.split()
     if len(fields) < 2 or not fields[0].startswith(("ssh-", "ecdsa-", "sk-")):
@@ -158,7 +158,7 @@ def key_blob(line: str) -> tuple[str, str]:
     return fields[0], fields[1]
 
 
-def dial(target: Target) -> socket.socket:
+def open_tcp_connection(target: Target) -> socket.socket:
     """Return a TCP connection; raises Unreachable."""
     try:
         return socket.create_connection((target.host, target.port), timeout=target.timeout)
@@ -171,9 +171,9 @@ def dial(target: Target) -> socket.socket:
 
 
 @contextlib.contextmanager
-def transport(target: Target, types: tuple[str, ...] | None = None) -> Iterator[paramiko.Transport | None]:
+def open_unverified_connection(target: Target, types: tuple[str, ...] | None = None) -> Iterator[paramiko.Transport | None]:
     """Yield an encrypted connection with an unverified host key, or None if the host has no key of these types."""
-    link = paramiko.Transport(dial(target))
+    link = paramiko.Transport(open_tcp_connection(target))
     try:
         link.banner_timeout = link.auth_timeout = target.timeout
         if types:
@@ -195,7 +195,7 @@ def transport(target: Target, types: tuple[str, ...] | None = None) -> Iterator[
         link.close()
 
 
-def lines_of(path: str) -> list[str]:
+def read_known_hosts_lines(path: str) -> list[str]:
     """Return the non-empty lines of known_hosts, or an empty list if the file is missing. Raises Trouble if it cannot be read."""
     try:
         return [line.strip() for line in Path(path).read_text(errors="replace").splitlines() if line.strip()]
@@ -205,10 +205,10 @@ def lines_of(path: str) -> list[str]:
         raise Trouble(f"known_hosts file {path} cannot be read: {error}.") from error
 
 
-def load_known(path: str, target: Target) -> dict[str, paramiko.PKey]:
+def load_known_host_keys(path: str, target: Target) -> dict[str, paramiko.PKey]:
     """Return the target host's keys from known_hosts, by key type. Raises Trouble if the file cannot be read."""
     store = paramiko.HostKeys()
-    for line in lines_of(path):
+    for line in read_known_hosts_lines(path):
         if line.startswith(("#", "@")):
             continue
         try:
@@ -218,20 +218,22 @@ def load_known(path: str, target: Target) -> dict[str, paramiko.PKey]:
         if entry and entry.key:
             for name in entry.hostnames or ():
                 store.add(name, entry.key.get_name(), entry.key)
-    found = store.lookup(target.entry)
+    found = store.lookup(target.known_hosts_name)
     return dict(found) if found else {}
 
 
-def revoked(path: str) -> set[str]:
+def load_revoked_host_keys(path: str) -> set[str]:
     """Return the keys, in base64, that known_hosts marks as revoked. Raises Trouble."""
-    return {fields[3] for line in lines_of(path) if len(fields := line.split()) > 3 and fields[0] == "@revoked"}
+    return {fields[3] for line in read_known_hosts_lines(path) if len(fields := line.split()) > 3 and fields[0] == "@revoked"}
 
 
-def choose_key(target: Target, wanted: str, policy: str | None, known: dict[str, paramiko.PKey], path: str) -> tuple[paramiko.PKey, bool]:
+def choose_trusted_host_key(
+    target: Target, wanted: str, policy: str | None, known: dict[str, paramiko.PKey], path: str
+) -> tuple[paramiko.PKey, bool]:
     """Return the host key to require, and whether it is new to known_hosts. Raises Trouble if no key can be trusted."""
     offered: list[paramiko.PKey] = []
     for types in KEY_TYPES:
-        with transport(target, types) as link:
+        with open_unverified_connection(target, types) as link:
             if link is None:
                 continue
             offered.append(link.get_remote_server_key())
@@ -239,14 +241,14 @@ def choose_key(target: Target, wanted: str, policy: str | None, known: dict[str,
             break
     if not offered:
         raise Trouble(f"{target} has no host key of a type that is still safe (ed25519, ecdsa, rsa with SHA-2).")
-    shown = ", ".join(f"{fingerprint(key)} ({key.get_name()})" for key in offered)
-    if any(key.get_base64() in revoked(path) for key in offered):
+    shown = ", ".join(f"{key_fingerprint(key)} ({key.get_name()})" for key in offered)
+    if any(key.get_base64() in load_revoked_host_keys(path) for key in offered):
         raise Trouble(f"{path} marks the host key of {target} as revoked ({shown}). Nothing was sent to it. Generate a new host key.")
     if wanted:
         for key in offered:
-            if fingerprint(key) == wanted:
+            if key_fingerprint(key) == wanted:
                 if known.get(key.get_name(), key) != key:
-                    raise Trouble(_changed(target, known, shown, path))
+                    raise Trouble(_host_key_changed_error(target, known, shown, path))
                 return key, key.get_name() not in known
         raise Trouble(
             f"The host key of {target} is not the expected one: expected {wanted}, the host has {shown}. Nothing was sent to it. "
@@ -257,25 +259,25 @@ def choose_key(target: Target, wanted: str, policy: str | None, known: dict[str,
         for key in offered:
             if known.get(key.get_name()) == key:
                 return key, False
-        raise Trouble(_changed(target, known, shown, path))
+        raise Trouble(_host_key_changed_error(target, known, shown, path))
     if policy == "known_hosts":
         raise Trouble(
-            f"{target.entry} is not in {path}, and host_key_policy is known_hosts. The host has {shown}: if that is right, set "
-            f"ssh_trust_first_login_fingerprint: {fingerprint(offered[0])}, or add its key to {path}."
+            f"{target.known_hosts_name} is not in {path}, and host_key_policy is known_hosts. The host has {shown}: if that is right, set "
+            f"ssh_trust_first_login_fingerprint: {key_fingerprint(offered[0])}, or add its key to {path}."
         )
     return offered[0], True
 
 
-def _changed(target: Target, known: dict[str, paramiko.PKey], shown: str, path: str) -> str:
-    expected = ", ".join(f"{fingerprint(key)} ({kind})" for kind, key in known.items())
+def _host_key_changed_error(target: Target, known: dict[str, paramiko.PKey], shown: str, path: str) -> str:
+    expected = ", ".join(f"{key_fingerprint(key)} ({kind})" for kind, key in known.items())
     return (
         f"The host key of {target} has changed: {path} has {expected}, the host now has {shown}. Nothing was sent to it. "
-        f"If the host was reinstalled, remove the old key with `ssh-keygen -f {shlex.quote(path)} -R {shlex.quote(target.entry)}`. "
+        f"If the host was reinstalled, remove the old key with `ssh-keygen -f {shlex.quote(path)} -R {shlex.quote(target.known_hosts_name)}`. "
         "Otherwise the connection may be intercepted."
     )
 
 
-def log_in(link: paramiko.Transport, target: Target, password: str) -> None:
+def log_in_with_password(link: paramiko.Transport, target: Target, password: str) -> None:
     """Log in with the password; raises Trouble."""
     try:
         link.auth_password(target.user, password, fallback=True)
@@ -293,7 +295,7 @@ def log_in(link: paramiko.Transport, target: Target, password: str) -> None:
         raise Trouble(f"{target} requires a second authentication method for {target.user}.")
 
 
-def key_opens(link: paramiko.Transport, target: Target, private_key_file: str) -> bool:
+def can_log_in_with_key(link: paramiko.Transport, target: Target, private_key_file: str) -> bool:
     """Return whether a login with the private key succeeds. A key that needs a passphrase or an agent counts as a failure."""
     try:
         link.auth_publickey(target.user, paramiko.PKey.from_path(private_key_file))
@@ -302,7 +304,7 @@ def key_opens(link: paramiko.Transport, target: Target, private_key_file: str) -
     return bool(link.is_authenticated())
 
 
-def run(link: paramiko.Transport, target: Target, command: str, stdin: str = "") -> str:
+def run_remote_script(link: paramiko.Transport, target: Target, command: str, stdin: str = "") -> str:
     """Run a POSIX shell script on the host and return its output. Raises Trouble if it fails."""
     output: str
     try:
@@ -322,11 +324,11 @@ def run(link: paramiko.Transport, target: Target, command: str, stdin: str = "")
     return output
 
 
-def remember(path: str, target: Target, key: paramiko.PKey) -> None:
+def append_to_known_hosts(path: str, target: Target, key: paramiko.PKey) -> None:
     """Append a host key to known_hosts, and create the file and its directory if necessary."""
     file = Path(path)
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    line = f"{target.entry} {key.get_name()} {key.get_base64()}\n"
+    line = f"{target.known_hosts_name} {key.get_name()} {key.get_base64()}\n"
     before = file.read_bytes() if file.exists() else b""
     # Tasks for other hosts append to this file in parallel. One short write in append mode is atomic, so lines cannot be interleaved.
     with file.open("ab") as out:
@@ -335,10 +337,10 @@ def remember(path: str, target: Target, key: paramiko.PKey) -> None:
         file.chmod(0o600)
 
 
-def put_key(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
+def install_public_key(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
     """Install the key and return the module result (changed, reason and fingerprint). Raises Trouble."""
     target = Target(params["host"], params["port"], params["user"], params["timeout"])
-    kind, blob = key_blob(params["public_key"])
+    kind, blob = parse_public_key(params["public_key"])
     wanted, policy, path = params["fingerprint"].strip(), params["host_key_policy"], params["known_hosts"]
     if wanted and not wanted.startswith("SHA256:"):
         raise Trouble(f"fingerprint {wanted!r} is not of the form SHA256:...; use the second field of `ssh-keygen -lf KEY.pub`.")
@@ -348,28 +350,30 @@ def put_key(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
             "`ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the host's console), or choose ssh_trust_first_login_host_key_policy: "
             "known_hosts (only keys that you have checked before) or accept_new (the first key that the host presents)."
         )
-    known = load_known(path, target)
-    key, new = choose_key(target, wanted, policy, known, path)
+    known = load_known_host_keys(path, target)
+    key, new = choose_trusted_host_key(target, wanted, policy, known, path)
     families = next((types for types in KEY_TYPES if key.get_name() in types), ("rsa-sha2-512", "rsa-sha2-256"))
-    done = {"changed": False, "fingerprint": fingerprint(key)}
+    done = {"changed": False, "fingerprint": key_fingerprint(key)}
     private = params["private_key_file"]
 
     if private:
-        with checked(target, families, key) as link:
-            if key_opens(link, target, private):
+        with open_verified_connection(target, families, key) as link:
+            if can_log_in_with_key(link, target, private):
                 if new and not check_mode:
-                    remember(path, target, key)
+                    append_to_known_hosts(path, target, key)
                 return {**done, "changed": new, "reason": "login with the key already works"}
-    with checked(target, families, key) as link:
-        log_in(link, target, params["password"])
-        present = any(blob in line.split() for line in run(link, target, READ).splitlines() if not line.lstrip().startswith("#"))
+    with open_verified_connection(target, families, key) as link:
+        log_in_with_password(link, target, params["password"])
+        present = any(
+            blob in line.split() for line in run_remote_script(link, target, READ).splitlines() if not line.lstrip().startswith("#")
+        )
         if not present and not check_mode:
-            run(link, target, APPEND, params["public_key"].strip() + "\n")
+            run_remote_script(link, target, APPEND, params["public_key"].strip() + "\n")
     if new and not check_mode:
-        remember(path, target, key)
+        append_to_known_hosts(path, target, key)
     if private and not check_mode:
-        with checked(target, families, key) as link:
-            if not key_opens(link, target, private):
+        with open_verified_connection(target, families, key) as link:
+            if not can_log_in_with_key(link, target, private):
                 raise Trouble(
                     f"The {kind} key is in ~/.ssh/authorized_keys of {target.user} at {target}, but a login with {private} was rejected. "
                     "Check that the public and private keys match, that the private key has no passphrase, and sshd's PubkeyAuthentication "
@@ -379,9 +383,9 @@ def put_key(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def checked(target: Target, families: tuple[str, ...], key: paramiko.PKey) -> Iterator[paramiko.Transport]:
+def open_verified_connection(target: Target, families: tuple[str, ...], key: paramiko.PKey) -> Iterator[paramiko.Transport]:
     """Yield a connection whose host key is ``key``. Raises Trouble if the host presents another key."""
-    with transport(target, families) as link:
+    with open_unverified_connection(target, families) as link:
         if link is None or link.get_remote_server_key() != key:
             raise Trouble(
                 f"{target} presented a different host key on reconnection. Nothing was sent. Check whether two hosts share this address."
@@ -411,7 +415,7 @@ def main() -> None:
     if PARAMIKO_ERROR:
         module.fail_json(msg=missing_required_lib("paramiko", reason="on the controller"), exception=PARAMIKO_ERROR)
     try:
-        module.exit_json(**put_key(module.params, module.check_mode))
+        module.exit_json(**install_public_key(module.params, module.check_mode))
     except Trouble as error:
         module.fail_json(msg=str(error), connection_failed=isinstance(error, Unreachable))
     except OSError as error:

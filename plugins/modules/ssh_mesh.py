@@ -15,9 +15,17 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import explain, expose_shared_keys, parse_peers
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import acting_as, read, write
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import credentials
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import (
+    explain_ssh_failure,
+    mark_shared_keys_exposed,
+    parse_peers,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import (
+    read_user_file,
+    switch_effective_user,
+    write_user_file,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import subprocess_user_arguments
 
 DOCUMENTATION = r"""
 module: ssh_mesh
@@ -94,7 +102,7 @@ BUSY = ("kex_exchange_identification", "connection reset", "connection closed by
 TRIES = 8
 
 
-def login(account: pwd.struct_passwd, peer: logins.Login, timeout: int) -> tuple[str, int | None]:
+def try_ssh_login(account: pwd.struct_passwd, peer: logins.Login, timeout: int) -> tuple[str, int | None]:
     """Return the output and the exit code of ssh. The exit code is None after a timeout."""
     command = ["ssh", "-T", "-n", "-p", str(peer.port), "-o", f"ConnectTimeout={max(1, timeout - 2)}"]
     command += [part for option in OPTIONS for part in ("-o", option)]
@@ -117,7 +125,7 @@ def login(account: pwd.struct_passwd, peer: logins.Login, timeout: int) -> tuple
                 check=False,
                 env=environment,
                 cwd="/",
-                **credentials(account),
+                **subprocess_user_arguments(account),
             )
         except subprocess.TimeoutExpired as error:
             return str(error), None
@@ -128,39 +136,39 @@ def login(account: pwd.struct_passwd, peer: logins.Login, timeout: int) -> tuple
     return said, code
 
 
-def verify(module: AnsibleModule, account: pwd.struct_passwd, targets: list[logins.Login]) -> list[dict[str, str]]:
+def verify_logins(module: AnsibleModule, account: pwd.struct_passwd, targets: list[logins.Login]) -> list[dict[str, str]]:
     """Try the logins in parallel, and return the failures."""
     with ThreadPoolExecutor(max_workers=8) as pool:
-        answers = list(pool.map(lambda target: login(account, target, module.params["timeout"]), targets))
+        answers = list(pool.map(lambda target: try_ssh_login(account, target, module.params["timeout"]), targets))
     failures = []
     for target, (output, code) in zip(targets, answers, strict=True):
         if code != 0:
-            reason, fix = explain(output, code)
+            reason, fix = explain_ssh_failure(output, code)
             failures.append({"host": target.host, "peer": target.name, "reason": reason, "fix": fix})
     return failures
 
 
-def verify_pending(module: AnsibleModule, account: pwd.struct_passwd) -> tuple[list[logins.Login], list[dict[str, str]]]:
+def verify_pending_logins(module: AnsibleModule, account: pwd.struct_passwd) -> tuple[list[logins.Login], list[dict[str, str]]]:
     """Test the logins that are still unverified, and return the logins tried and the failures. Raises OSError.
 
     A marker file in ~/.ssh lists the peers whose keys changed or whose last login failed. It is removed once no peer remains.
     """
     marker = Path(account.pw_dir, ".ssh", logins.MARKER)
-    with acting_as(account):
-        text = read(marker)
-        peers = expose_shared_keys(parse_peers(module.params["peers_json"]), read(marker.with_name("authorized_keys")))
+    with switch_effective_user(account):
+        text = read_user_file(marker)
+        peers = mark_shared_keys_exposed(parse_peers(module.params["peers_json"]), read_user_file(marker.with_name("authorized_keys")))
     if not text and not module.params["force"]:
         return [], []
-    pending = logins.parse_pending(text, peers)
+    pending = logins.parse_pending_logins(text, peers)
     if module.params["force"]:
         pending = logins.Pending(frozenset(peer.host for peer in peers), pending.failed)
-    targets = logins.select(peers, module.params["me"], pending)
-    failures = verify(module, account, targets)
-    remaining = logins.remaining(peers, pending, [failure["host"] for failure in failures])
+    targets = logins.select_test_logins(peers, module.params["me"], pending)
+    failures = verify_logins(module, account, targets)
+    remaining = logins.logins_to_retry(peers, pending, [failure["host"] for failure in failures])
     if not module.check_mode:
-        with acting_as(account):
+        with switch_effective_user(account):
             if remaining:
-                write(marker, remaining.text())
+                write_user_file(marker, remaining.to_json())
             else:
                 marker.unlink(missing_ok=True)
     return targets, failures
@@ -198,12 +206,12 @@ def main() -> None:
     begin = time.monotonic()
     if module.params["peers_json"]:
         try:
-            targets, failures = verify_pending(module, account)
+            targets, failures = verify_pending_logins(module, account)
         except (OSError, UnicodeDecodeError) as error:
             module.fail_json(msg=f"{user} cannot update ~/.ssh/{logins.MARKER}: {error}. Check its owner and mode.", failures=[])
     else:
         targets = [logins.Login(peer["name"], peer["name"], peer["port"]) for peer in module.params["peers"]]
-        failures = verify(module, account, targets)
+        failures = verify_logins(module, account, targets)
     result = {"changed": False, "failures": failures, "logins": len(targets), "seconds": round(time.monotonic() - begin, 2)}
     if failures:
         lines = [f"{user}@{me} -> {user}@{item['peer']}: {item['reason']}\n   Fix: {item['fix']}" for item in failures]

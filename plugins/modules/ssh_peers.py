@@ -10,7 +10,11 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import logins, ssh_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import acting_as, read, write
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import (
+    read_user_file,
+    switch_effective_user,
+    write_user_file,
+)
 
 DOCUMENTATION = r"""
 module: ssh_peers
@@ -107,28 +111,30 @@ def main() -> None:
         owner = pwd.getpwnam(name)
     except KeyError:
         if module.check_mode:
-            finish(module, peers, dict.fromkeys(FILES, ""), changed=True, files=["authorized_keys", "known_hosts"], unverified=True)
+            exit_with_peer_report(
+                module, peers, dict.fromkeys(FILES, ""), changed=True, files=["authorized_keys", "known_hosts"], unverified=True
+            )
         module.fail_json(msg=f"The user {name} (spark_user) does not exist. Run the playbook site without --tags to create it.")
     folder = Path(owner.pw_dir, ".ssh")
     try:
-        with acting_as(owner):
-            before = {file: read(folder / file) for file in FILES}
-            peers = ssh_files.expose_shared_keys(peers, before["authorized_keys"])
+        with switch_effective_user(owner):
+            before = {file: read_user_file(folder / file) for file in FILES}
+            peers = ssh_files.mark_shared_keys_exposed(peers, before["authorized_keys"])
             after = {
-                "authorized_keys": ssh_files.authorized_keys(before["authorized_keys"], ssh_files.accepted_peers(peers, me)),
-                "known_hosts": ssh_files.known_hosts(before["known_hosts"], peers, me),
-                "config": ssh_files.client_config(before["config"], peers),
+                "authorized_keys": ssh_files.render_authorized_keys(before["authorized_keys"], ssh_files.accepted_peers(peers, me)),
+                "known_hosts": ssh_files.render_known_hosts(before["known_hosts"], peers, me),
+                "config": ssh_files.render_client_config(before["config"], peers),
             }
             changed = [file for file in FILES if after[file] != before[file]]
-            marker = read(folder / logins.MARKER)
+            marker = read_user_file(folder / logins.MARKER)
             if changed and not module.check_mode:
-                pending = logins.parse_pending(marker, peers)
-                hosts = pending.changed.union(*(ssh_files.changed_hosts(before[file], after[file]) for file in changed))
+                pending = logins.parse_pending_logins(marker, peers)
+                hosts = pending.changed.union(*(ssh_files.hosts_with_changed_lines(before[file], after[file]) for file in changed))
                 # The marker file lists the peers that the module ssh_mesh must test by logging in. Write it before changing the keys.
                 # If this run is interrupted, the next run then still tests the new keys.
-                write(folder / logins.MARKER, logins.Pending(hosts, pending.failed).text())
+                write_user_file(folder / logins.MARKER, logins.Pending(hosts, pending.failed).to_json())
                 for file in changed:
-                    write(folder / file, after[file])
+                    write_user_file(folder / file, after[file])
     except (OSError, UnicodeDecodeError) as error:
         module.fail_json(msg=f"{name} (spark_user) cannot update the files in {folder}: {error}. Check their owner and mode.")
     # Return the files' content only with --diff, because it is large in a large cluster.
@@ -136,19 +142,21 @@ def main() -> None:
         {"before": before[file], "after": after[file], "before_header": str(folder / file), "after_header": str(folder / file)}
         for file in (changed if module._diff else ())
     ]
-    finish(module, peers, after, changed=bool(changed), files=changed, diff=diffs, unverified=bool(changed or marker))
+    exit_with_peer_report(module, peers, after, changed=bool(changed), files=changed, diff=diffs, unverified=bool(changed or marker))
 
 
-def finish(module: AnsibleModule, peers: list[ssh_files.Peer], texts: dict[str, str], **result: object) -> None:
+def exit_with_peer_report(module: AnsibleModule, peers: list[ssh_files.Peer], texts: dict[str, str], **result: object) -> None:
     """Exit with the result, and report the peers that have not exchanged keys with this host."""
     me = module.params["me"]
     # known_hosts lists all peers, whereas authorized_keys lists only the accepted peers.
-    unknown = logins.unknown_peers(peers, ssh_files.listed_hosts(texts["known_hosts"]))
-    if module.params["require_master"] and logins.is_isolated(peers, unknown):
-        module.fail_json(msg=logins.unknown_message(unknown, me), **result)
-    unauthorized = logins.unknown_peers(ssh_files.accepted_peers(peers, me), ssh_files.listed_hosts(texts["authorized_keys"]))
+    unknown = logins.peers_without_key_exchange(peers, ssh_files.hosts_in_managed_block(texts["known_hosts"]))
+    if module.params["require_master"] and logins.is_isolated_from_masters(peers, unknown):
+        module.fail_json(msg=logins.describe_missing_key_exchange(unknown, me), **result)
+    unauthorized = logins.peers_without_key_exchange(
+        ssh_files.accepted_peers(peers, me), ssh_files.hosts_in_managed_block(texts["authorized_keys"])
+    )
     unknown = list(dict.fromkeys([*unknown, *unauthorized]))
-    module.exit_json(notice=logins.unknown_message(unknown) if unknown else "", **result)
+    module.exit_json(notice=logins.describe_missing_key_exchange(unknown) if unknown else "", **result)
 
 
 if __name__ == "__main__":

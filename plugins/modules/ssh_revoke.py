@@ -10,7 +10,11 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import logins, marked_block
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import acting_as, read, write
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import (
+    read_user_file,
+    switch_effective_user,
+    write_user_file,
+)
 
 DOCUMENTATION = r"""
 module: ssh_revoke
@@ -54,21 +58,21 @@ files:
 """
 
 
-def revoke(folder: Path, comment: str, all_keys: bool, keep_logins: bool, check: bool) -> list[str]:
+def revoke_ssh_keys(folder: Path, comment: str, all_keys: bool, keep_logins: bool, check: bool) -> list[str]:
     """Remove keys and managed blocks from an .ssh directory, and return the names of the affected files. Raises OSError."""
     texts = {logins.MARKER: ""}
     if all_keys and not keep_logins:
         texts |= {"authorized_keys": "", "authorized_keys2": ""}
     for key in ("id_ed25519", "id_ecdsa"):
-        if all_keys or read(folder / f"{key}.pub").split()[2:] == [comment]:
+        if all_keys or read_user_file(folder / f"{key}.pub").split()[2:] == [comment]:
             texts |= {key: "", f"{key}.pub": ""}
     for name in {"authorized_keys", "known_hosts", "config"} - set(texts):
-        outside, block = marked_block.split(read(folder / name))
+        outside, block = marked_block.split_managed_block(read_user_file(folder / name))
         if block:
-            texts[name] = marked_block.join(outside, [])
+            texts[name] = marked_block.append_managed_block(outside, [])
     changed = sorted(name for name in texts if os.path.lexists(folder / name))
     for name in () if check else changed:
-        write(folder / name, texts[name]) if texts[name] else (folder / name).unlink(missing_ok=True)
+        write_user_file(folder / name, texts[name]) if texts[name] else (folder / name).unlink(missing_ok=True)
     return changed
 
 
@@ -88,8 +92,8 @@ def main() -> None:
     if all_keys and is_login_user:
         module.warn(f"Ansible logs in as {name} (spark_user), so other keys stay in {folder}/authorized_keys*. Review them.")
     try:
-        with acting_as(owner):
-            files = revoke(folder, module.params["comment"], all_keys, is_login_user, module.check_mode)
+        with switch_effective_user(owner):
+            files = revoke_ssh_keys(folder, module.params["comment"], all_keys, is_login_user, module.check_mode)
     except (OSError, UnicodeDecodeError) as error:
         module.fail_json(msg=f"{name} (spark_user) cannot remove the keys in {folder}: {error}. Check their owner and mode.")
     if all_keys and not is_login_user and not module.check_mode:

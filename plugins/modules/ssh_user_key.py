@@ -14,8 +14,8 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_probe import read_own_addresses
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import acting_as, read
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import credentials, text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import read_user_file, switch_effective_user
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty, subprocess_user_arguments
 
 DOCUMENTATION = r"""
 module: ssh_user_key
@@ -68,13 +68,13 @@ sources:
 """
 
 
-def key_type(directory: Path, comment: str, fips: bool, kernel_flag: Path = Path("/proc/sys/crypto/fips_enabled")) -> str:
+def choose_key_type(directory: Path, comment: str, fips: bool, kernel_flag: Path = Path("/proc/sys/crypto/fips_enabled")) -> str:
     """Return the ssh key type: "ecdsa" if any cluster host is in FIPS mode, which forbids ed25519, and "ed25519" otherwise.
 
     Also return "ecdsa" if an earlier run created an ECDSA key. With --limit, this run may not include the hosts that are in FIPS mode.
     """
     is_fips = fips or (kernel_flag.exists() and kernel_flag.read_text().split() == ["1"])
-    return "ecdsa" if is_fips or text_or_empty(directory / "id_ecdsa.pub").split()[2:] == [comment] else "ed25519"
+    return "ecdsa" if is_fips or read_text_or_empty(directory / "id_ecdsa.pub").split()[2:] == [comment] else "ed25519"
 
 
 def source_addresses(if_inet6: Path = Path("/proc/net/if_inet6")) -> list[str]:
@@ -87,9 +87,9 @@ def source_addresses(if_inet6: Path = Path("/proc/net/if_inet6")) -> list[str]:
 def create_key(account: pwd.struct_passwd, key: Path, kind: str, comment: str) -> None:
     """Create a key pair, unless another host that shares the home directory creates it first. Raises OSError, CalledProcessError."""
     new = key.with_name(f".{key.name}-{os.urandom(8).hex()}")
-    _run(account, "mkdir", "-p", "-m", "0700", str(key.parent))
-    _run(account, "ssh-keygen", "-q", "-t", kind, "-N", "", "-C", comment, "-f", str(new))
-    with acting_as(account):
+    _run_as_user(account, "mkdir", "-p", "-m", "0700", str(key.parent))
+    _run_as_user(account, "ssh-keygen", "-q", "-t", kind, "-N", "", "-C", comment, "-f", str(new))
+    with switch_effective_user(account):
         try:
             atomic_files.sync_file(new)
             atomic_files.sync_file(new.with_suffix(".pub"))
@@ -102,8 +102,8 @@ def create_key(account: pwd.struct_passwd, key: Path, kind: str, comment: str) -
         atomic_files.sync_directory(key.parent)
 
 
-def _run(account: pwd.struct_passwd, *command: str) -> str:
-    return str(subprocess.run(command, capture_output=True, text=True, check=True, cwd="/", **credentials(account)).stdout)
+def _run_as_user(account: pwd.struct_passwd, *command: str) -> str:
+    return str(subprocess.run(command, capture_output=True, text=True, check=True, cwd="/", **subprocess_user_arguments(account)).stdout)
 
 
 def main() -> None:
@@ -130,8 +130,8 @@ def main() -> None:
         module.fail_json(msg=f"The user {name} (spark_user) does not exist. Run the playbook site without --tags to create it.")
     folder = Path(account.pw_dir, ".ssh")
     try:
-        with acting_as(account):
-            kind = key_type(folder, module.params["comment"], module.params["fips"])
+        with switch_effective_user(account):
+            kind = choose_key_type(folder, module.params["comment"], module.params["fips"])
             key = folder / f"id_{kind}"
             changed = not key.exists()
         if changed and not module.check_mode:
@@ -139,10 +139,10 @@ def main() -> None:
             # Without the SELinux label ssh_home_t, sshd cannot read authorized_keys.
             if Path("/sys/fs/selinux/enforce").exists() and (restorecon := module.get_bin_path("restorecon")):
                 module.run_command([restorecon, "-R", str(folder)])
-        with acting_as(account):
+        with switch_effective_user(account):
             # Another host may have created the key without having written the public key yet.
-            private, public = read(key), "" if changed else read(key.with_suffix(".pub"))
-        text = private and (public or _run(account, "ssh-keygen", "-y", "-P", "", "-f", str(key)))
+            private, public = read_user_file(key), "" if changed else read_user_file(key.with_suffix(".pub"))
+        text = private and (public or _run_as_user(account, "ssh-keygen", "-y", "-P", "", "-f", str(key)))
     except subprocess.CalledProcessError as error:
         output = (error.stderr or error.stdout).strip()
         module.fail_json(msg=f"Could not create or read the ssh key of {name} (spark_user) in {folder}: {output}")

@@ -67,8 +67,8 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_extras import PUBLIC_DIR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import SERVICES, TIMER_UNITS, UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import secrets_of, without_private_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import open_file, text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import find_secrets_in_file, mask_private_values
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import open_file, read_text_or_empty
 
 #: The limits for each log, file and command.
 MAX_BYTES, MAX_ENTRIES, TIMEOUT_S = 256 * 1024, 2000, 15
@@ -77,12 +77,12 @@ CONF_FILES = ("spark-env.sh", "spark-defaults.conf", "connect.conf", "latchkeepe
 SYSTEM = (["cat", "/etc/os-release"], ["uname", "-a"], ["systemctl", "--version"], ["date"], ["uptime"], ["free", "-m"], ["df", "-hl"])
 
 
-def tail(raw: bytes) -> str:
+def decode_last_lines(raw: bytes) -> str:
     """Return the complete lines in the last MAX_BYTES. A partial line could begin inside a secret, which would then not be masked."""
     return (raw if len(raw) <= MAX_BYTES else raw[-MAX_BYTES:].partition(b"\n")[2]).decode(errors="replace")
 
 
-def output(command: Sequence[str]) -> str:
+def capture_command_output(command: Sequence[str]) -> str:
     """Return the end of a command's output, or the reason why the command could not run."""
     try:
         done = subprocess.run(
@@ -90,34 +90,38 @@ def output(command: Sequence[str]) -> str:
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         return f"{error}\n"
-    return tail(done.stdout)
+    return decode_last_lines(done.stdout)
 
 
-def log_file(path: Path) -> str:
+def read_log_tail(path: Path) -> str:
     """Return the end of a log file, or an empty string unless it is a regular file."""
     try:
         with open_file(path) as file:
             file.seek(max(0, os.fstat(file.fileno()).st_size - MAX_BYTES - 1))
-            return tail(file.read(MAX_BYTES + 1))
+            return decode_last_lines(file.read(MAX_BYTES + 1))
     except OSError:
         return ""
 
 
-def services(log_dir: Path) -> dict[str, str]:
+def collect_unit_files_and_logs(log_dir: Path) -> dict[str, str]:
     """Return the definition, journal and log file of each of the cluster's units that exists on this host."""
     files = {}
-    applications = {service.unit for service in SERVICES.values() if service.application}
+    applications = {service.main_unit for service in SERVICES.values() if service.application}
     for unit in (*UNITS, *TIMER_UNITS):
-        if "LoadState=not-found" in (state := output(["systemctl", "show", "-pLoadState,ActiveState,Result,NRestarts", unit])):
+        if "LoadState=not-found" in (
+            state := capture_command_output(["systemctl", "show", "-pLoadState,ActiveState,Result,NRestarts", unit])
+        ):
             continue
-        files[f"units/{unit}"] = f"{state}\n{output(['systemctl', 'cat', unit])}"
+        files[f"units/{unit}"] = f"{state}\n{capture_command_output(['systemctl', 'cat', unit])}"
         # UNIT selects systemd's own messages. An application's output is job output, and so are a job's messages to syslog.
         matches = [f"UNIT={unit}"]
         if unit not in applications:
             matches += ["+", f"_SYSTEMD_UNIT={unit}", "_TRANSPORT=stdout"]
             name = f"{unit.removesuffix('.service')}.log"
-            files[f"logs/{name}"] = log_file(log_dir / name)
-        files[f"journal/{unit}.log"] = output(["journalctl", "-q", f"--lines={MAX_ENTRIES}", "--output=short-iso-precise", *matches])
+            files[f"logs/{name}"] = read_log_tail(log_dir / name)
+        files[f"journal/{unit}.log"] = capture_command_output(
+            ["journalctl", "-q", f"--lines={MAX_ENTRIES}", "--output=short-iso-precise", *matches]
+        )
     return files
 
 
@@ -135,17 +139,19 @@ def main() -> None:
         supports_check_mode=True,
     )
     given = module.params
-    files = services(Path(given["log_dir"]))
-    files["versions.txt"] = "\n".join(f"$ {shlex.join(command)}\n{output(command)}" for command in (*given["commands"], *SYSTEM))
+    files = collect_unit_files_and_logs(Path(given["log_dir"]))
+    files["versions.txt"] = "\n".join(
+        f"$ {shlex.join(command)}\n{capture_command_output(command)}" for command in (*given["commands"], *SYSTEM)
+    )
     secrets: set[str] = set()
     for folder in (given["conf_dir"], given["zookeeper_conf_dir"], *given["private_dirs"]):
         for path in Path(folder).glob("*"):
-            text, private = text_or_empty(path), folder in given["private_dirs"]
+            text, private = read_text_or_empty(path), folder in given["private_dirs"]
             if "\0" not in text:  # Key stores are binary.
-                secrets |= secrets_of(path.name, text, private)
+                secrets |= find_secrets_in_file(path.name, text, private)
             if path.name in CONF_FILES and not private:
-                public = text_or_empty(path.parent / PUBLIC_DIR / path.name)
-                files[f"conf/{path.name}"] = tail((without_private_values(text, public) if public else text).encode())
+                public = read_text_or_empty(path.parent / PUBLIC_DIR / path.name)
+                files[f"conf/{path.name}"] = decode_last_lines((mask_private_values(text, public) if public else text).encode())
     module.exit_json(changed=False, files={name: text for name, text in files.items() if text}, secrets=sorted(secrets))
 
 

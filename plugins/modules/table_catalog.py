@@ -95,35 +95,35 @@ statements:
 """
 
 
-def _installation(options: dict[str, Any]) -> steps.Installation:
+def _spark_installation(options: dict[str, Any]) -> steps.Installation:
     return steps.Installation(options["user"], options["spark_home"], options["conf_dir"], options["java"])
 
 
-def _record_content(options: dict[str, Any]) -> bytes:
+def _settings_digest_record(options: dict[str, Any]) -> bytes:
     constraint_names = [constraint.name for constraint in constraints.CONSTRAINTS]
     values = json.dumps([options["url"], options["password"], options["warehouse"], constraint_names])
     return json.dumps({"passed": hashlib.sha256(values.encode()).hexdigest()}).encode() + b"\n"
 
 
-def _is_recorded(options: dict[str, Any]) -> bool:
+def _are_settings_verified(options: dict[str, Any]) -> bool:
     with contextlib.suppress(FileNotFoundError):
-        return Path(options["record"]).read_bytes() == _record_content(options)
+        return Path(options["record"]).read_bytes() == _settings_digest_record(options)
     return False
 
 
-def login(module: AnsibleModule) -> dict[str, Any]:
+def check_catalog_login(module: AnsibleModule) -> dict[str, Any]:
     """Test the login if the settings have changed."""
     options = module.params
-    if _is_recorded(options) and not options["repeat"]:
+    if _are_settings_verified(options) and not options["repeat"]:
         return {"tested": False}
-    steps.check_login(_installation(options), settings.parse_url(options["url"].strip()), options["password"])
+    steps.check_login(_spark_installation(options), settings.parse_url(options["url"].strip()), options["password"])
     return {"tested": True}
 
 
-def prepare(module: AnsibleModule) -> dict[str, Any]:
+def create_catalog_schema(module: AnsibleModule) -> dict[str, Any]:
     """Create the schema, and return the statements for the missing tables."""
     warehouse = module.params["warehouse"]
-    contents = steps.prepare(_installation(module.params), warehouse)
+    contents = steps.prepare_catalog_schema(_spark_installation(module.params), warehouse)
     if not tables.is_same_location(contents.default_location, warehouse):
         module.warn(
             f"The catalog keeps new tables of the database default in {contents.default_location}, and not in {warehouse} "
@@ -137,24 +137,24 @@ def prepare(module: AnsibleModule) -> dict[str, Any]:
     return {"statements": contents.statements}
 
 
-def constrain(module: AnsibleModule) -> dict[str, Any]:
+def add_unique_constraints(module: AnsibleModule) -> dict[str, Any]:
     """Add the missing unique constraints."""
     options = module.params
-    steps.add_constraints(_installation(options), settings.parse_url(options["url"].strip()), options["password"])
+    steps.add_constraints(_spark_installation(options), settings.parse_url(options["url"].strip()), options["password"])
     return {}
 
 
-def record(module: AnsibleModule) -> dict[str, Any]:
+def record_verified_settings(module: AnsibleModule) -> dict[str, Any]:
     """Record that the settings have passed. Only root can read the digest, which would allow guesses of the password."""
     path = Path(module.params["record"])
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
-    atomic_files.write(path, _record_content(module.params), 0o600)
+    atomic_files.write(path, _settings_digest_record(module.params), 0o600)
     return {}
 
 
-def require_unchanged(module: AnsibleModule) -> dict[str, Any]:
+def require_unchanged_settings(module: AnsibleModule) -> dict[str, Any]:
     """Fail before a run stops the cluster. The login test comes later in that run, and its failure would leave the cluster stopped."""
-    if Path(module.params["conf_dir"], "spark-defaults.conf").exists() and not _is_recorded(module.params):
+    if Path(module.params["conf_dir"], "spark-defaults.conf").exists() and not _are_settings_verified(module.params):
         raise steps.CatalogError(
             "This run changes the catalog's settings or schema, and also stops the cluster to change its security settings. Nothing was "
             "stopped. First run site.yml with the deployed security settings, such as cluster_secure. Then change those settings."
@@ -178,7 +178,13 @@ def main() -> None:
             "repeat": {"type": "bool", "default": False},
         }
     )
-    functions = {"login": login, "prepare": prepare, "constrain": constrain, "record": record, "require_unchanged": require_unchanged}
+    functions = {
+        "login": check_catalog_login,
+        "prepare": create_catalog_schema,
+        "constrain": add_unique_constraints,
+        "record": record_verified_settings,
+        "require_unchanged": require_unchanged_settings,
+    }
     try:
         result = functions[module.params["step"]](module)
     except (steps.CatalogError, OSError, ValueError) as error:

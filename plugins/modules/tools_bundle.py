@@ -9,9 +9,9 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, cache_lock, digest_of
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import pinned_wheel
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, cache_lock, file_digest
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack_archive
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import fetch_pinned_wheel
 
 DOCUMENTATION = r"""
 module: tools_bundle
@@ -87,11 +87,11 @@ def main() -> None:
     cache = Path(module.params["cache_dir"])
     try:
         wheel = Wheel(module.params["wheel"], module.params["wheel_sha256"])
-        file = pinned_wheel(wheel.file_name, wheel.sha256, cache, module.params["bundle"] or "")
+        file = fetch_pinned_wheel(wheel.file_name, wheel.sha256, cache, module.params["bundle"] or "")
         with cache_lock(cache, "spark-ha-tools"):
-            bundle = pack(Path(module.params["package"]), file)
+            bundle = pack_archive(Path(module.params["package"]), file)
             path = cache / bundle.name
-            changed = not path.exists() or digest_of(path) != bundle.sha256
+            changed = not path.exists() or file_digest(path) != bundle.sha256
             if changed:
                 part = path.with_name(f"{path.name}.part-0")
                 part.write_bytes(bundle.content)

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import acting_as
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import switch_effective_user
 
 DOCUMENTATION = r"""
 module: users_switch
@@ -70,7 +70,7 @@ def warehouse_problems(path: str) -> list[str]:
     return []
 
 
-def kill_all(uid: int) -> bool:
+def kill_user_processes(uid: int) -> bool:
     """Kill all processes of an unprivileged uid, and return whether that succeeded. Unlike with pkill, no fork can evade kill(-1)."""
     if (pid := os.fork()) == 0:
         try:
@@ -83,12 +83,12 @@ def kill_all(uid: int) -> bool:
     return os.waitpid(pid, os.WUNTRACED)[1] == 0
 
 
-def reset(owner: pwd.struct_passwd, skeleton: Path = Path("/etc/skel")) -> str:
+def reset_account(owner: pwd.struct_passwd, skeleton: Path = Path("/etc/skel")) -> str:
     """Kill an account's processes and replace its start-up files. Return the directory with the old files, or "". Raises OSError."""
     home, saved = Path(owner.pw_dir), ""
     for number in range(ROUNDS):  # Until the keys are gone, a process on another host can log in again.
-        killed = kill_all(owner.pw_uid)
-        with acting_as(owner):
+        killed = kill_user_processes(owner.pw_uid)
+        with switch_effective_user(owner):
             found = [name for name in START_UP.split() if os.path.lexists(home / name)]
             for name in found:
                 saved = saved or tempfile.mkdtemp(prefix="before-separate-users-", dir=home)
@@ -111,7 +111,7 @@ def main() -> None:
     problems = [*(account_problems(owner) if owner else ()), *warehouse_problems(module.params["warehouse"])]
     if owner and not problems and not module.check_mode:
         try:
-            if saved := reset(owner):
+            if saved := reset_account(owner):
                 module.warn(f"The start-up files of {name} (spark_user) were moved to {saved}. Review them before you restore any.")
         except OSError as error:
             module.fail_json(msg=f"Cannot reset the account {name} (spark_user): {error}. Repair the account, and run site.yml again.")

@@ -94,12 +94,12 @@ POLL_S = 0.25
 ASK_TIMEOUT_S = 2.0
 
 
-def look(host: str, port: int, followers: int) -> dict[str, Any]:
+def query_server_health(host: str, port: int, followers: int) -> dict[str, Any]:
     """Query the server once and return its state."""
     down: dict[str, Any] = {"state": "down", "healthy": False, "synced_followers": 0, "followers": 0}
     try:
-        server = fourletter.srvr(host, port, ASK_TIMEOUT_S)
-        monitor = fourletter.mntr(host, port, ASK_TIMEOUT_S)
+        server = fourletter.query_srvr(host, port, ASK_TIMEOUT_S)
+        monitor = fourletter.query_mntr(host, port, ASK_TIMEOUT_S)
     except fourletter.FourLetterError as error:
         return {**down, "why": str(error)}
     synced = monitor.synced_followers or 0
@@ -130,7 +130,7 @@ def main() -> None:
     params = module.params
     started = time.monotonic()
     while True:
-        seen = look(params["host"], params["port"], params["followers"])
+        seen = query_server_health(params["host"], params["port"], params["followers"])
         if seen["healthy"] or time.monotonic() - started >= params["timeout"]:
             break
         time.sleep(POLL_S)

@@ -50,7 +50,7 @@ kept:
 NAMES = ("version-2", "myid")
 
 
-def set_aside(directories: list[str], check_mode: bool) -> dict[str, Any]:
+def archive_server_data(directories: list[str], check_mode: bool) -> dict[str, Any]:
     """Move the data and the id file by renaming them within each directory. Raises OSError."""
     kept = []
     for directory in map(Path, directories):
@@ -69,10 +69,10 @@ def set_aside(directories: list[str], check_mode: bool) -> dict[str, Any]:
 def main() -> None:
     """Run the module."""
     module = AnsibleModule(argument_spec={"directories": {"type": "list", "elements": "path", "required": True}}, supports_check_mode=True)
-    if not module.check_mode and (why := leftovers.problem(Host(), [ZOOKEEPER_UNIT], module.params["directories"])):
+    if not module.check_mode and (why := leftovers.wait_for_processes_to_exit(Host(), [ZOOKEEPER_UNIT], module.params["directories"])):
         module.fail_json(msg=why)
     try:
-        module.exit_json(**set_aside(module.params["directories"], module.check_mode))
+        module.exit_json(**archive_server_data(module.params["directories"], module.check_mode))
     except OSError as error:
         module.fail_json(msg=f"Could not archive the ZooKeeper data: {error}")
 

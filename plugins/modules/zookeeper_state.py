@@ -18,16 +18,19 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.fourletter import tls_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import addresses_of, moved
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import (
+    describe_stale_listen_address,
+    resolve_ipv4_addresses,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_outdated_config
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_log_move import (
     SUBDIRECTORY,
     configured_log_dir,
-    configured_path,
     is_same_log_dir,
     list_logs,
+    parse_zoo_cfg_path,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import MAX_ID, MIN_ID, parse_servers, stored_id
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import MAX_ID, MIN_ID, parse_myid, parse_servers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import read_certificate_expiries
 
 DOCUMENTATION = r"""
@@ -152,7 +155,7 @@ class StateError(Exception):
     """The host's ZooKeeper state is invalid and needs manual repair."""
 
 
-def read(path: Path) -> str:
+def read_text_or_empty(path: Path) -> str:
     """Return the text of a file, or an empty string if it does not exist."""
     try:
         return path.read_text(encoding="utf-8")
@@ -160,13 +163,13 @@ def read(path: Path) -> str:
         return ""
 
 
-def kept_id(data_dir: Path) -> int:
+def read_server_id(data_dir: Path) -> int:
     """Return the id in the myid file, or 0 if the file is missing. Raises StateError if the content is invalid."""
     path = data_dir / "myid"
-    text = read(path).strip()
+    text = read_text_or_empty(path).strip()
     if not text:
         return 0
-    number = stored_id(text)
+    number = parse_myid(text)
     if number is None:
         raise StateError(
             f"{path} contains '{text[:40]}', which is not a server id ({MIN_ID} to {MAX_ID}). Replace it with this host's id from zoo.cfg."
@@ -180,7 +183,7 @@ def has_data(data_dir: Path) -> bool:
     return folder.is_dir() and any(re.match(r"snapshot\.|log\.|currentEpoch", entry.name) for entry in folder.iterdir())
 
 
-def answers(line: str) -> bool:
+def is_election_port_open(line: str) -> bool:
     """Return whether the election port of a zoo.cfg server entry accepts connections."""
     host, _, election = line.split(":")[:3]
     try:
@@ -208,7 +211,7 @@ def presents_expired_certificate(line: str) -> bool:
         return getattr(error, "verify_code", 0) == X509_V_ERR_CERT_HAS_EXPIRED
 
 
-def unit_states(unit: str) -> dict[str, str]:
+def query_unit_properties(unit: str) -> dict[str, str]:
     """Return a unit's LoadState, ActiveState, FragmentPath and MainPID, or an empty mapping without systemd."""
     try:
         done = subprocess.run(
@@ -223,9 +226,9 @@ def unit_states(unit: str) -> dict[str, str]:
     return dict(line.split("=", 1) for line in done.stdout.splitlines() if "=" in line)
 
 
-def made_here(unit_file: str) -> bool:
+def is_unit_file_managed(unit_file: str) -> bool:
     """Return whether the role wrote this unit file. A unit of the same name from another source must not be removed."""
-    return bool(unit_file) and STAMP in read(Path(unit_file))
+    return bool(unit_file) and STAMP in read_text_or_empty(Path(unit_file))
 
 
 def find_removed_servers(lines: Iterable[str], members: list[str]) -> list[str]:
@@ -234,11 +237,11 @@ def find_removed_servers(lines: Iterable[str], members: list[str]) -> list[str]:
         return []
     # Compare resolved IP addresses as well as names, so that a host that was only renamed, or is now listed by IP address, does not
     # count as removed.
-    known = set(members) | {address for name in members for address in addresses_of(name)}
+    known = set(members) | {address for name in members for address in resolve_ipv4_addresses(name)}
     hosts = {line: line.partition(":")[0] for line in lines}
-    removed = [line for line, host in hosts.items() if known.isdisjoint({host, *addresses_of(host)})]
+    removed = [line for line, host in hosts.items() if known.isdisjoint({host, *resolve_ipv4_addresses(host)})]
     with ThreadPoolExecutor(max_workers=max(1, len(removed))) as pool:
-        return [hosts[line] for line, is_running in zip(removed, pool.map(answers, removed), strict=True) if is_running]
+        return [hosts[line] for line, is_running in zip(removed, pool.map(is_election_port_open, removed), strict=True) if is_running]
 
 
 def find_old_data_dir(former: Path, desired: Path) -> str:
@@ -246,13 +249,13 @@ def find_old_data_dir(former: Path, desired: Path) -> str:
     return str(former) if former != desired and not has_data(desired) and has_data(former) else ""
 
 
-def read_unfinished_move(drop_in: str | None) -> list[Path]:
+def read_unfinished_log_move(drop_in: str | None) -> list[Path]:
     """Return the sources and the target of an unfinished move. See templates/zookeeper/move-log.conf.j2."""
-    match = re.search(r"^X-LogDirectories=(.+)", read(Path(drop_in)), re.MULTILINE) if drop_in else None
+    match = re.search(r"^X-LogDirectories=(.+)", read_text_or_empty(Path(drop_in)), re.MULTILINE) if drop_in else None
     return [Path(path) for path in json.loads(match[1])] if match else []
 
 
-def inspect_logs(current: Path, desired: Path, unfinished: list[Path], running: bool) -> dict[str, Any]:
+def inspect_transaction_logs(current: Path, desired: Path, unfinished: list[Path], running: bool) -> dict[str, Any]:
     """Return the module's results about the transaction logs. `unfinished` has the directories of an unfinished move."""
     used = list(unfinished)
     # A directory without logs also counts, because the server may write its first log before it restarts.
@@ -268,37 +271,37 @@ def inspect_logs(current: Path, desired: Path, unfinished: list[Path], running: 
     }
 
 
-def missed_renewal(unit: str, line: str) -> bool:
+def has_missed_certificate_renewal(unit: str, line: str) -> bool:
     """Return whether the running server of a zoo.cfg entry presents an expired certificate, although the files have been renewed."""
-    renewed = is_outdated(unit) and all(certificate["not_after"] > time.time() for certificate in read_certificate_expiries())
+    renewed = has_outdated_config(unit) and all(certificate["not_after"] > time.time() for certificate in read_certificate_expiries())
     return renewed and presents_expired_certificate(line)
 
 
-def look(params: dict[str, Any]) -> dict[str, Any]:
+def collect_server_state(params: dict[str, Any]) -> dict[str, Any]:
     """Return the host's ZooKeeper state. Raises StateError."""
-    states = unit_states(params["unit"])
+    states = query_unit_properties(params["unit"])
     running = states.get("ActiveState") in ("active", "reloading")
-    config = read(Path(params["config"]))
+    config = read_text_or_empty(Path(params["config"]))
     if running:
-        config = read(Path(params["running_config"])) or config
+        config = read_text_or_empty(Path(params["running_config"])) or config
     servers = parse_servers(config)
     data_dir = Path(params["data_dir"])
     log_dir = Path(params["log_dir"] or data_dir)
-    former_data_dir = configured_path(config, "dataDir") or data_dir
+    former_data_dir = parse_zoo_cfg_path(config, "dataDir") or data_dir
     current_log_dir = configured_log_dir(config) or log_dir
     if current_log_dir == former_data_dir and list_logs(data_dir):
         # The operator may have moved or copied the logs together with the data directory.
         current_log_dir = data_dir
-    myid = kept_id(data_dir)
+    myid = read_server_id(data_dir)
     return {
         "myid": myid,
         "has_data": has_data(data_dir),
         "old_data_dir": find_old_data_dir(former_data_dir, data_dir),
-        **inspect_logs(current_log_dir, log_dir, read_unfinished_move(params["move_drop_in"]), running),
-        "ours": made_here(states.get("FragmentPath", "")),
+        **inspect_transaction_logs(current_log_dir, log_dir, read_unfinished_log_move(params["move_drop_in"]), running),
+        "ours": is_unit_file_managed(states.get("FragmentPath", "")),
         "running": running,
-        "moved": moved(int(states.get("MainPID") or 0), params["name"]) if running and params["name"] else "",
-        "expired": running and missed_renewal(params["unit"], servers.get(myid, "")),
+        "moved": describe_stale_listen_address(int(states.get("MainPID") or 0), params["name"]) if running and params["name"] else "",
+        "expired": running and has_missed_certificate_renewal(params["unit"], servers.get(myid, "")),
         "servers": {str(number): line for number, line in servers.items()},
         "strangers": find_removed_servers(servers.values(), params["addresses"]),
     }
@@ -320,7 +323,7 @@ def main() -> None:
         supports_check_mode=True,
     )
     try:
-        module.exit_json(changed=False, **look(module.params))
+        module.exit_json(changed=False, **collect_server_state(module.params))
     except (StateError, OSError, UnicodeDecodeError) as error:
         module.fail_json(msg=str(error))
 

@@ -69,7 +69,7 @@ silent:
 TLS_HANDSHAKE_RECORD = b"\x16"
 
 
-def ask(server: str, timeout_s: float, require_tls: bool = False) -> tuple[bool, str]:
+def probe_cons_command(server: str, timeout_s: float, require_tls: bool = False) -> tuple[bool, str]:
     """Send cons to a server. Return whether the server was reached, and the error, which is empty on success."""
     try:
         if require_tls and not fourletter.uses_tls(*pages.split_endpoint(server), timeout_s):
@@ -82,7 +82,7 @@ def ask(server: str, timeout_s: float, require_tls: bool = False) -> tuple[bool,
     return True, ""
 
 
-def start_handshake(server: str, timeout_s: float) -> tuple[bool, str]:
+def probe_tls_handshake(server: str, timeout_s: float) -> tuple[bool, str]:
     """Send a TLS ClientHello. Return whether the server responded with TLS, and the error, which is empty on success.
 
     The handshake is not completed, because the server may require a client certificate that this host does not have yet.
@@ -101,8 +101,8 @@ def start_handshake(server: str, timeout_s: float) -> tuple[bool, str]:
     return (True, "") if response == TLS_HANDSHAKE_RECORD else (False, f"{server} does not use TLS")
 
 
-def handshake_problem(answers: dict[str, tuple[bool, str]]) -> str:
-    """Return an error if no server uses TLS, or an empty string. ``answers`` has the result of `start_handshake` by server."""
+def tls_handshake_problem(answers: dict[str, tuple[bool, str]]) -> str:
+    """Return an error if no server uses TLS, or an empty string. ``answers`` has the result of `probe_tls_handshake` by server."""
     if any(reached for reached, _ in answers.values()):
         return ""
     return (
@@ -114,8 +114,8 @@ def handshake_problem(answers: dict[str, tuple[bool, str]]) -> str:
     )
 
 
-def judge(answers: dict[str, tuple[bool, str]], sessions: bool) -> str:
-    """Return why the masters cannot use the ensemble, or an empty string if they can. ``answers`` has the result of `ask` by server."""
+def ensemble_access_problem(answers: dict[str, tuple[bool, str]], sessions: bool) -> str:
+    """Return why the masters cannot use the ensemble, or an empty string if they can. ``answers`` has the result of `probe_cons_command` by server."""
     if not any(reached for reached, _ in answers.values()):
         reasons = "; ".join(why for _, why in answers.values())
         return (
@@ -146,11 +146,11 @@ def main() -> None:
     )
     servers = [server.strip() for server in module.params["connect"].partition("/")[0].split(",") if server.strip()]
     handshake_only = module.params["handshake_only"]
-    probe = partial(start_handshake) if handshake_only else partial(ask, require_tls=module.params["require_tls"])
+    probe = partial(probe_tls_handshake) if handshake_only else partial(probe_cons_command, require_tls=module.params["require_tls"])
     query = partial(probe, timeout_s=module.params["timeout_s"])
     with ThreadPoolExecutor(max_workers=max(1, len(servers))) as pool:
         answers = dict(zip(servers, pool.map(query, servers), strict=True))
-    problem = handshake_problem(answers) if handshake_only else judge(answers, module.params["sessions"])
+    problem = tls_handshake_problem(answers) if handshake_only else ensemble_access_problem(answers, module.params["sessions"])
     silent = {server: why for server, (reached, why) in answers.items() if not reached}
     if problem:
         module.fail_json(msg=problem, silent=silent)

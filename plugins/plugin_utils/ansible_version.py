@@ -10,7 +10,7 @@ NEWEST = (2, 22)
 SUPPORTED = f">={OLDEST[0]}.{OLDEST[1]},<{NEWEST[0]}.{NEWEST[1] + 1}"
 
 
-def problem(version: str, requirements: str) -> str:
+def unsupported_version_error(version: str, requirements: str) -> str:
     """Return why this version of ansible-core cannot run the playbooks, or "". `requirements` is the path of requirements.txt."""
     major, minor = version.split(".")[:2]
     if OLDEST <= (int(major), int(minor)) <= NEWEST:

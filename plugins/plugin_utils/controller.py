@@ -28,7 +28,7 @@ NEEDED_BY = {
 }
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def find_controller_problems(inventory: Inventory) -> Iterator[Problem]:
     """Find the libraries that the inventory needs and that are missing or too old, and download caches that are not writable."""
     yield from _check_pip(inventory)
     lines = REQUIREMENTS.read_text(encoding="utf-8").splitlines()
@@ -42,8 +42,8 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             fix = f"in a virtual environment, run: {shlex.join(['pip', 'install', 'ansible-core', '-r', str(REQUIREMENTS)])}"
             problem = f"{users[0]} requires {line} in the controller's Python, {sys.executable}."
             yield Problem((), library.name, version or "not installed", problem, fix)
-    for directory, hosts in inventory.by_value("cluster_cache_dir", inventory.cluster_hosts()):
-        if obstacle := _obstacle(str(directory)):
+    for directory, hosts in inventory.group_hosts_by_value("cluster_cache_dir", inventory.cluster_hosts()):
+        if obstacle := _unwritable_reason(str(directory)):
             yield Problem(
                 hosts, "cluster_cache_dir", str(directory), f"The controller cannot store downloads, because {obstacle}.", CACHE_FIX
             )
@@ -56,11 +56,11 @@ def _check_pip(inventory: Inventory) -> Iterator[Problem]:
     python = shlex.quote(sys.executable)
     problem = f"The controller's Python, {sys.executable}, needs pip to download Spark and Python packages."
     fix = f"run: {python} -m ensurepip, or with uv: uv pip install --python {python} pip"
-    has_downloads = any(_has_downloads(values) for values in inventory.values.values())
+    has_downloads = any(_has_bundle_or_cached_wheels(values) for values in inventory.values.values())
     yield Problem((), "pip", "not installed", problem, fix, warning=has_downloads)
 
 
-def _has_downloads(variables: Mapping[str, Any]) -> bool:
+def _has_bundle_or_cached_wheels(variables: Mapping[str, Any]) -> bool:
     """Return whether a host's variables name an offline bundle, or a cache that pip has already downloaded wheels into."""
     if variables.get("cluster_bundle"):
         return True
@@ -68,14 +68,14 @@ def _has_downloads(variables: Mapping[str, Any]) -> bool:
     return bool(cache) and os.path.isdir(f"{cache}/wheels")  # noqa: PTH112 - Path.is_dir fails for an unreadable directory
 
 
-def writable(directory: str, variable: str) -> str:
+def require_writable_directory(directory: str, variable: str) -> str:
     """Return `directory`, which is the value of `variable`. Raises ValueError if the controller can neither write to it nor create it."""
-    if obstacle := _obstacle(directory):
+    if obstacle := _unwritable_reason(directory):
         raise ValueError(f"{variable} ({directory}) cannot be written, because {obstacle}. Set {variable} to another directory.")
     return directory
 
 
-def _obstacle(directory: str) -> str:
+def _unwritable_reason(directory: str) -> str:
     """Return why this process cannot create files in a directory that may not exist yet, or an empty string."""
     path = Path(os.path.expanduser(directory)).absolute()  # noqa: PTH111 - Path.expanduser fails for an unknown user
     existing = next(folder for folder in (path, *path.parents) if os.path.lexists(folder))

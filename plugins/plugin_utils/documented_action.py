@@ -14,7 +14,7 @@ from ansible.plugins.action import ActionBase
 MODULES = Path(__file__).parents[1] / "modules"
 
 
-def documented_arguments(action: ActionBase, **extra: Mapping[str, Any]) -> dict[str, Any]:
+def validate_task_arguments(action: ActionBase, **extra: Mapping[str, Any]) -> dict[str, Any]:
     """Return the task's validated arguments with their defaults. Raises AnsibleActionFail.
 
     `extra` has additions to the documented options, such as `no_log` or choices that the code defines.
@@ -30,13 +30,13 @@ def documented_arguments(action: ActionBase, **extra: Mapping[str, Any]) -> dict
 class DocumentedAction(ActionBase):  # type: ignore[misc]
     """Validates the task's arguments and calls `execute`."""
 
-    #: The `extra` arguments for `documented_arguments`.
+    #: The `extra` arguments for `validate_task_arguments`.
     EXTRA_SPEC: ClassVar[Mapping[str, Mapping[str, Any]]] = {}
 
     def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Return the result of `execute`, in which `changed` defaults to false."""
         super().run(tmp, task_vars)
-        return {"changed": False, **self.execute(documented_arguments(self, **self.EXTRA_SPEC), task_vars or {})}
+        return {"changed": False, **self.execute(validate_task_arguments(self, **self.EXTRA_SPEC), task_vars or {})}
 
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Do the work of the action, given the validated arguments and the task's variables."""

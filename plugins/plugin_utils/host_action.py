@@ -16,15 +16,15 @@ from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
-    public_url,
+    redact_logins,
     split_login,
-    without_logins,
+    strip_url_secrets,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import wrap_vault_values
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, upload_directory
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, prepare_upload_directory
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render_template_file
 
 #: The name of the fact that lists the files that earlier tasks would have changed in check mode. It is used to predict service restarts.
 FORECAST = "spark_ha_forecast"
@@ -97,7 +97,7 @@ class HostAction(ActionBase):  # type: ignore[misc]
         self.variables = HostVariables(self._templar, self.task_vars)
         self.result: Result = {**super().run(tmp, task_vars), "changed": False}
         try:
-            self.steps()
+            self.run_steps()
         except StepFailedError as error:
             return {**self.result, **error.result, "changed": self.result["changed"]}
         except (ValueError, ArtifactError) as error:
@@ -106,11 +106,11 @@ class HostAction(ActionBase):  # type: ignore[misc]
             self._remove_tmp_path(self._connection._shell.tmpdir)
         return self.result
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Do the work of the action. Raise ValueError to fail the task with a message."""
         raise NotImplementedError
 
-    def module(self, name: str, arguments: Mapping[str, Any]) -> Result:
+    def run_module(self, name: str, arguments: Mapping[str, Any]) -> Result:
         """Run a module on the host and return its result. Raises StepFailedError."""
         if self._task.check_mode and name == "spark_ha.standalone.host_files":
             arguments = {"vacated": self.task_vars.get("ansible_facts", {}).get(VACATED, []), **arguments}
@@ -129,20 +129,20 @@ class HostAction(ActionBase):  # type: ignore[misc]
             self.result.setdefault("ansible_facts", {}).update(facts)
         return result
 
-    def query(self, command: str) -> tuple[int, str]:
+    def run_read_only_command(self, command: str) -> tuple[int, str]:
         """Run a read-only shell command on the host, also in check mode, and return its exit code and output."""
         result = self._low_level_execute_command(command, sudoable=True)
         # Remove the "Connection closed" line that ssh prints after every command.
         errors = re.sub(r"(Shared c|C)onnection to \S+ closed\.", "", result["stderr"])
         return int(result["rc"]), f"{result['stdout']}\n{errors}"
 
-    def render(self, template: str, /, **computed: Any) -> str:
+    def render_template(self, template: str, /, **computed: Any) -> str:
         """Render a template from templates/. The template can read the keyword arguments from the variable `computed`."""
-        return render(self._templar, template, {**self.task_vars, **self.variables.evaluated, "computed": computed})
+        return render_template_file(self._templar, template, {**self.task_vars, **self.variables.evaluated, "computed": computed})
 
-    def put_files(self, files: Sequence[Mapping[str, Any]]) -> None:
+    def ensure_host_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Run the host_files module and report the paths that changed."""
-        self.result["paths"] = self.module("spark_ha.standalone.host_files", {"files": files})["paths"]
+        self.result["paths"] = self.run_module("spark_ha.standalone.host_files", {"files": files})["paths"]
 
     def ensure_account(self, account: host_state.Account, output: str, create_home: bool = True, join: bool = True) -> list[str]:
         """Create a user and its group if they are missing, and return the names of the steps that were needed.
@@ -153,19 +153,19 @@ class HostAction(ActionBase):  # type: ignore[misc]
         """
         facts = host_facts(self.task_vars)
         surveyed = facts["foreign"] if facts else None
-        steps = host_state.account_steps(output, account, f"user:{account.user}" in surveyed["accounts"] if surveyed else None)
+        steps = host_state.plan_account_steps(output, account, f"user:{account.user}" in surveyed["accounts"] if surveyed else None)
         if "group" in steps:
             self.create_group(account.group, account.gid)
         if "create" in steps or "correct" in steps:
             attributes: dict[str, Any] = {"group": account.group, "comment": account.comment, "home": account.home, "shell": account.shell}
             if "create" in steps and account.uid:
                 attributes["uid"] = account.uid
-            self.module("ansible.builtin.user", {"name": account.user, "system": True, "create_home": create_home, **attributes})
+            self.run_module("ansible.builtin.user", {"name": account.user, "system": True, "create_home": create_home, **attributes})
         if "join" in steps and join:
             self.result["changed"] = True
             if not self._task.check_mode:
                 # Use gpasswd, because Ansible's user module cannot modify an account from a directory service such as LDAP.
-                self.module("ansible.builtin.command", {"argv": ["gpasswd", "--add", account.user, account.group]})
+                self.run_module("ansible.builtin.command", {"argv": ["gpasswd", "--add", account.user, account.group]})
         return steps
 
     def create_group(self, name: str, gid: int) -> None:
@@ -173,7 +173,7 @@ class HostAction(ActionBase):  # type: ignore[misc]
         arguments: dict[str, Any] = {"name": name, "system": True}
         if gid:
             arguments["gid"] = gid
-        self.module("ansible.builtin.group", arguments)
+        self.run_module("ansible.builtin.group", arguments)
 
     def install_packages(self, names: Sequence[str], cache_valid_time: int = APT_CACHE_VALID_S) -> None:
         """Install the missing packages, given by their Debian names, with the host's package manager."""
@@ -187,20 +187,20 @@ class HostAction(ActionBase):  # type: ignore[misc]
         Use the copy in the host's cache if there is one. Otherwise download the archive from `mirror`, or upload it if no mirror is set.
         """
 
-        def unpack(candidate: str) -> Result:
+        def unpack_candidate(candidate: str) -> Result:
             arguments = {"dest": dest, "sha256": archive["sha256"], "candidates": [candidate], **more}
-            return self.module(f"spark_ha.standalone.{module}", arguments)
+            return self.run_module(f"spark_ha.standalone.{module}", arguments)
 
-        result, origin = unpack(f"{self.variables['cluster_host_cache_dir']}/{archive['name']}"), "host cache"
+        result, origin = unpack_candidate(f"{self.variables['cluster_host_cache_dir']}/{archive['name']}"), "host cache"
         if result["needed"]:
-            directory = upload_directory(self)
+            directory = prepare_upload_directory(self)
             copy = self._connection._shell.join_path(directory, archive["name"])
             if mirror:
-                self._download(archive, mirror, directory, copy)
+                self._download_from_mirror(archive, mirror, directory, copy)
             else:
                 self._transfer_file(archive["path"], copy)
                 self._fixup_perms2((directory, copy), execute=False)
-            result, origin = unpack(copy), "mirror" if mirror else "upload"
+            result, origin = unpack_candidate(copy), "mirror" if mirror else "upload"
             if result["needed"]:
                 raise ValueError(
                     f"{archive['name']} could not be unpacked into {dest}: {'; '.join(result['problems'])}. "
@@ -211,26 +211,26 @@ class HostAction(ActionBase):  # type: ignore[misc]
         if "msg" in result:
             self.result["msg"] = result["msg"]
 
-    def mark_encrypted(self, *names: str) -> None:
+    def mark_vault_values_as_secret(self, *names: str) -> None:
         """Give the type Secret to the values of these variables that are encrypted with Ansible Vault."""
         for name in names:
-            self.variables.evaluated[name] = marked(name, self.variables[name], self.task_vars, self._loader)
+            self.variables.evaluated[name] = wrap_vault_values(name, self.variables[name], self.task_vars, self._loader)
 
-    def _download(self, archive: Mapping[str, Any], mirror: str, directory: str, copy: str) -> None:
+    def _download_from_mirror(self, archive: Mapping[str, Any], mirror: str, directory: str, copy: str) -> None:
         url, login = split_login(f"{mirror.rstrip('/')}/{archive['name']}")
         arguments = {"url": url, "dest": copy, "tmp_dest": directory, "checksum": f"sha256:{archive['sha256']}"}
         if login:
             # Pass the login separately from the URL. Verbose output shows the URL but hides url_password.
             arguments |= {"url_username": login[0], "url_password": login[1]}
         try:
-            self.module("ansible.builtin.get_url", {**arguments, "timeout": DOWNLOAD_TIMEOUT_S, "mode": "0600"})
+            self.run_module("ansible.builtin.get_url", {**arguments, "timeout": DOWNLOAD_TIMEOUT_S, "mode": "0600"})
         except StepFailedError as error:
             cause = str(error.result.get("response") or error.result.get("msg"))
             if mismatch := re.search(r"did not match \w+; it was (\w+)", cause):
                 cause = f"its checksum is sha256:{mismatch[1]}, but the controller's archive has sha256:{archive['sha256']}"
             message = (
                 f"{url} could not be used: {cause.rstrip('.')}. Copy {archive['path']} from the controller to the mirror, "
-                f"correct spark_internal_mirror ({public_url(mirror)}), or leave spark_internal_mirror empty to upload the archive."
+                f"correct spark_internal_mirror ({strip_url_secrets(mirror)}), or leave spark_internal_mirror empty to upload the archive."
             )
             # The URL may contain a password.
-            raise ValueError(without_logins(message)) from None
+            raise ValueError(redact_logins(message)) from None

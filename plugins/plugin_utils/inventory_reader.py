@@ -18,7 +18,7 @@ from ansible.template import Templar
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import spark_layout
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, find_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import lines as preflight_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import literals as preflight_literals
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
@@ -77,38 +77,38 @@ class HostScope:
     def _templar(self) -> Templar:
         return Templar(loader=self._loader, variables=self._variables)
 
-    def evaluate(self, name: str) -> Evaluated:
+    def evaluate_variable(self, name: str) -> Evaluated:
         """Return a variable's value, or the reason why it cannot be templated."""
         spec = self._specs.get(name, {})
-        leaves = origins.leaves(name, self._variables) if spec and name in self._given else []
+        leaves = origins.collect_scalar_values(name, self._variables) if spec and name in self._given else []
         references = frozenset(str(leaf.path[0]) for leaf in leaves if leaf.referenced)
         # A vault-encrypted file may also define ordinary settings, such as host names and versions. Masking those would make the error
         # messages useless. An encrypted value is therefore masked only if it is part of a dict option or is referenced by a template.
-        secrets = self._sources.secrets([leaf for leaf in leaves if leaf.referenced or spec.get("type") == "dict"])
+        secrets = self._sources.decrypt_secret_values([leaf for leaf in leaves if leaf.referenced or spec.get("type") == "dict"])
         try:
-            value = _plain(self._templar.template(self._variables[name]))
+            value = _strip_ansible_tags(self._templar.template(self._variables[name]))
         except (AnsibleError, TypeError, ValueError, KeyError) as error:
             needs_facts = bool(FACT.search(f"{self._variables[name]} {error}"))
             reason = " ".join(str(error).split()) or type(error).__name__
             return Evaluated(error=reason, needs_facts=needs_facts, secrets=secrets, references=references)
-        typed = _typed(value, spec)
+        typed = _convert_to_declared_type(value, spec)
         misread = tuple(
             problem
-            for literal in self._literals(leaves)
-            for problem in preflight_literals.check(name, spec.get("type", "str"), typed, literal)
+            for literal in self._find_unquoted_literals(leaves)
+            for problem in preflight_literals.check_unquoted_value(name, spec.get("type", "str"), typed, literal)
         )
-        return Evaluated(value, typed, misread=misread, secrets=secrets.union(secrets_in(name, typed)), references=references)
+        return Evaluated(value, typed, misread=misread, secrets=secrets.union(find_secrets(name, typed)), references=references)
 
-    def _literals(self, leaves: Iterable[origins.Leaf]) -> Iterator[preflight_literals.Literal]:
+    def _find_unquoted_literals(self, leaves: Iterable[origins.Leaf]) -> Iterator[preflight_literals.Literal]:
         """Yield each number, boolean and date together with the text that the user wrote. Skip a value if that text cannot be found."""
         for leaf in leaves:
-            if typed := self._sources.typed(leaf):
-                origin = leaf.origin
+            if typed := self._sources.find_literal_source_text(leaf):
+                origin = leaf.source_position
                 yield preflight_literals.Literal(
                     path=tuple(map(str, leaf.path)),
                     location=(f"{origin.path}:{origin.line_num}" if origin.line_num else origin.path) if origin.path else "the option -e",
                     typed=typed,
-                    parsed=property_text.text(leaf.value),
+                    parsed=property_text.to_property_text(leaf.value),
                     referenced=leaf.referenced,
                     encrypted=self._sources.is_encrypted(leaf),
                     ini=bool(origin.line_num and not origin.col_num),
@@ -118,7 +118,7 @@ class HostScope:
 class InventoryReader:
     """Templates the cluster hosts' variables with the defaults of all roles.
 
-    After `read`, `secrets` has the strings to mask in messages, and `needs_facts` is true if a variable refers to a fact.
+    After `read_inventory`, `secrets` has the strings to mask in messages, and `needs_facts` is true if a variable refers to a fact.
     """
 
     def __init__(self, loader: Any, task_vars: Mapping[str, Any]) -> None:
@@ -128,13 +128,13 @@ class InventoryReader:
         self._hostvars = task_vars["hostvars"]
         self._groups = task_vars["groups"]
         self._sources = origins.Sources(loader)
-        self._defaults, self._internal, self._specs = self._role_variables()
+        self._defaults, self._internal, self._specs = self._load_role_variables()
         self._evaluations: TemplateCache[Evaluated] = TemplateCache()
         self._inspected: dict[tuple[str, int], tuple[Any, Any]] = {}
         self._referenced: set[str] = set()
         self._misread: dict[preflight_model.Problem, dict[str, None]] = {}
 
-    def read(
+    def read_inventory(
         self, hosts_with_facts: Container[str], other_groups: Sequence[str], other_variables: Sequence[str]
     ) -> preflight_model.Inventory:
         """Return the cluster hosts' variables as plain data. The variables of other hosts are not read."""
@@ -143,10 +143,10 @@ class InventoryReader:
         broken = {}
         for host in self._cluster_hosts():
             raw = self._raw_variables(host)
-            results = self._evaluate_host(host, raw)
+            results = self._evaluate_host_variables(host, raw)
             values[host] = {name: result.typed for name, result in results.items() if not result.error}
             broken[host] = _template_errors(raw, results, has_facts=host in hosts_with_facts)
-            given[host] = self._user_values(raw, results)
+            given[host] = self._user_defined_values(raw, results)
         return preflight_model.Inventory(
             groups={name: list(hosts) for name, hosts in self._groups.items()},
             related=self._related_groups(),
@@ -154,27 +154,29 @@ class InventoryReader:
             given=given,
             broken=broken,
             specs=self._specs,
-            lines=_plain(self._internal.get("cluster_spark_lines", {})),
-            checksums=_verifiable(_plain(self._internal.get("_spark_checksums", {})).get("pypi", {}), values.values()),
+            lines=_strip_ansible_tags(self._internal.get("cluster_spark_lines", {})),
+            checksums=_versions_with_known_checksum(
+                _strip_ansible_tags(self._internal.get("_spark_checksums", {})).get("pypi", {}), values.values()
+            ),
             other_groups=other_groups,
             other_variables=other_variables,
             referenced=self._referenced,
         )
 
     def quoting_problems(self) -> list[preflight_model.Problem]:
-        """Return the problems with unquoted values that `read` has found."""
+        """Return the problems with unquoted values that `read_inventory` has found."""
         return [dataclasses.replace(problem, hosts=tuple(hosts)) for problem, hosts in self._misread.items()]
 
-    def _role_variables(self) -> tuple[dict[str, Any], dict[str, Any], dict[str, Any]]:
+    def _load_role_variables(self) -> tuple[dict[str, Any], dict[str, Any], dict[str, Any]]:
         """Return the defaults, the internal variables and the argument specifications of all roles."""
         defaults: dict[str, Any] = {}
         internal: dict[str, Any] = {}
         specs: dict[str, Any] = {}
         for role in sorted((ROOT / "roles").iterdir()):
-            defaults.update(self._yaml(role / "defaults" / "main.yml"))
+            defaults.update(self._load_yaml_file(role / "defaults" / "main.yml"))
             for file in (role / "vars" / "main.yml", *sorted((role / "vars" / "main").glob("*.yml"))):
-                internal.update(self._yaml(file))
-            for entry in self._yaml(role / "meta" / "argument_specs.yml").get("argument_specs", {}).values():
+                internal.update(self._load_yaml_file(file))
+            for entry in self._load_yaml_file(role / "meta" / "argument_specs.yml").get("argument_specs", {}).values():
                 for name, spec in (entry.get("options") or {}).items():
                     specs.setdefault(name, {}).update(spec or {})
         for name, value in defaults.items():
@@ -204,15 +206,15 @@ class InventoryReader:
             raw.pop("ansible_facts", None)
         return raw
 
-    def _evaluate_host(self, host: str, raw: Mapping[str, Any]) -> dict[str, Evaluated]:
+    def _evaluate_host_variables(self, host: str, raw: Mapping[str, Any]) -> dict[str, Evaluated]:
         """Template the roles' variables for one host, and record their secrets, references and quoting problems."""
         # `raw`, the user's variables, is merged twice. The second merge makes the user's values override the defaults.
         # The first merge makes the dict keep the user's key objects, which Ansible has tagged with their file and line.
         # A boolean value has no such tag, so the tag of its key is needed to find the text that the user wrote.
         scope = {**raw, **self._defaults, **self._internal, **raw, "hostvars": self._hostvars}
-        evaluate = HostScope(self._loader, scope, self._specs, raw, self._sources).evaluate
+        evaluate = HostScope(self._loader, scope, self._specs, raw, self._sources).evaluate_variable
         names = (*self._specs, *CONNECTION)
-        results = {name: self._evaluations.get(name, scope, evaluate) for name in names if name in scope}
+        results = {name: self._evaluations.get_or_evaluate(name, scope, evaluate) for name in names if name in scope}
         for result in results.values():
             self.secrets |= result.secrets
             self._referenced |= result.references
@@ -220,7 +222,7 @@ class InventoryReader:
                 self._misread.setdefault(problem, {})[host] = None
         return results
 
-    def _user_values(self, raw: Mapping[str, Any], results: Mapping[str, Evaluated]) -> dict[str, Any]:
+    def _user_defined_values(self, raw: Mapping[str, Any], results: Mapping[str, Evaluated]) -> dict[str, Any]:
         """Return the variables that the user has set, with their templated values where those are available."""
         values = {}
         for name, value in raw.items():
@@ -229,25 +231,29 @@ class InventoryReader:
             # The hosts of a group share one object, which is inspected once. The cache keeps the object so that its id is not reused.
             key = (name, id(value))
             if key not in self._inspected:
-                self._inspected[key] = (value, self._inspect(value, known=name in self._specs))
+                self._inspected[key] = (value, self._collect_secrets_and_mask(value, known=name in self._specs))
             _, untemplated = self._inspected[key]
             is_templated = name in results and not results[name].error
             values[name] = results[name].plain if is_templated else untemplated
         return values
 
-    def _inspect(self, value: Any, *, known: bool) -> Any:
+    def _collect_secrets_and_mask(self, value: Any, *, known: bool) -> Any:
         """Return the untemplated value of a user's variable, or a Secret placeholder if the value is encrypted.
 
         Also collect the decrypted strings in `secrets`, and set `needs_facts` if the value refers to a fact.
         """
-        encrypted = _hidden(value)
+        encrypted = _contains_encrypted_text(value)
         # `known` is true if one of the roles declares the variable. Do not decrypt any other variable: its vault password may be missing.
         if known or not encrypted:
-            self.secrets |= frozenset(_vaulted(value))
+            self.secrets |= frozenset(_decrypted_vault_strings(value))
             self.needs_facts = self.needs_facts or bool(FACT.search(str(value)))
-        return Secret() if encrypted or self._sources.is_encrypted(origins.Leaf((None,), value, referenced=False)) else _plain(value)
+        return (
+            Secret()
+            if encrypted or self._sources.is_encrypted(origins.Leaf((None,), value, referenced=False))
+            else _strip_ansible_tags(value)
+        )
 
-    def _yaml(self, path: Path) -> dict[str, Any]:
+    def _load_yaml_file(self, path: Path) -> dict[str, Any]:
         """Return the untemplated content of one of the project's YAML files, or an empty mapping if it does not exist."""
         if not path.is_file():
             return {}
@@ -261,7 +267,7 @@ def _template_errors(raw: Container[str], results: Mapping[str, Evaluated], *, h
     }
 
 
-def _verifiable(tested: Iterable[str], values: Iterable[Mapping[str, Any]]) -> list[str]:
+def _versions_with_known_checksum(tested: Iterable[str], values: Iterable[Mapping[str, Any]]) -> list[str]:
     """Return the Spark versions for which the user does not have to configure a checksum.
 
     These are the `tested` versions, and the versions that are already in the controller's cache and were verified earlier.
@@ -276,41 +282,41 @@ def _verifiable(tested: Iterable[str], values: Iterable[Mapping[str, Any]]) -> l
         version
         for cache, version in sorted(wanted)
         if cache and version not in known and preflight_lines.VERSION.fullmatch(version)
-        if spark_layout.is_verified(Path(cache).expanduser(), version)
+        if spark_layout.has_verified_package(Path(cache).expanduser(), version)
     ]
 
 
-def _hidden(value: Any) -> bool:
+def _contains_encrypted_text(value: Any) -> bool:
     """Return whether a value contains encrypted text."""
     if isinstance(value, Mapping):
-        return any(map(_hidden, value.values()))
-    return isinstance(value, EncryptedString) or (isinstance(value, list | tuple) and any(map(_hidden, value)))
+        return any(map(_contains_encrypted_text, value.values()))
+    return isinstance(value, EncryptedString) or (isinstance(value, list | tuple) and any(map(_contains_encrypted_text, value)))
 
 
-def _vaulted(value: Any) -> Iterator[str]:
+def _decrypted_vault_strings(value: Any) -> Iterator[str]:
     """Yield every text that the user has encrypted."""
     if isinstance(value, EncryptedString):
         yield str(value)
     elif isinstance(value, Mapping | list | tuple):
         for below in value.values() if isinstance(value, Mapping) else value:
-            yield from _vaulted(below)
+            yield from _decrypted_vault_strings(below)
 
 
-def _typed(value: Any, spec: Mapping[str, Any]) -> Any:
+def _convert_to_declared_type(value: Any, spec: Mapping[str, Any]) -> Any:
     """Convert a value to the type that `spec` declares. If that fails, return the value unchanged for the validation rules to report."""
     kind = spec.get("type")
     if kind not in option_values.KINDS:
         return value
-    found = option_values.typed(value, kind)
+    found = option_values.convert_to_type(value, kind)
     return value if found is None else found
 
 
-def _plain(value: Any) -> Any:
+def _strip_ansible_tags(value: Any) -> Any:
     """Return a value without Ansible's tags and lazy containers."""
     if isinstance(value, Mapping):
-        return {str(key): _plain(item) for key, item in value.items()}
+        return {str(key): _strip_ansible_tags(item) for key, item in value.items()}
     if isinstance(value, list | tuple | set):
-        return [_plain(item) for item in value]
+        return [_strip_ansible_tags(item) for item in value]
     if isinstance(value, bool) or value is None:
         return value
     for kind in (int, float, str):

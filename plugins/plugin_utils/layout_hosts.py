@@ -11,7 +11,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
 
-def layout_hosts(task_vars: Mapping[str, Any], needs: NeedsByHost, probed: ProbesByHost) -> Iterator[Host]:
+def collect_layout_hosts(task_vars: Mapping[str, Any], needs: NeedsByHost, probed: ProbesByHost) -> Iterator[Host]:
     """Yield each cluster host. ``probed`` has the successful results of preflight_host."""
     for peer, variables in peers_with_variables(task_vars["groups"], task_vars["hostvars"]):
         name, ip = peer["host"], peer["ip"]

@@ -19,7 +19,7 @@ from ansible.errors import AnsibleError
 from ansible.parsing.vault import EncryptedString
 from jinja2 import Environment, TemplateSyntaxError, nodes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_commonplace
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_harmless_value
 
 _JINJA = Environment(extensions=["jinja2.ext.do", "jinja2.ext.loopcontrols"])  # noqa: S701 - Nothing is rendered.
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
@@ -44,7 +44,7 @@ class Leaf:
     referenced: bool
 
     @property
-    def origin(self) -> Any:
+    def source_position(self) -> Any:
         """The file position of the value.
 
         Ansible records no position for booleans, or for numbers in JSON. For these values, the position of the mapping key is used.
@@ -52,26 +52,26 @@ class Leaf:
         return Origin.get_tag(self.value) or Origin.get_tag(self.path[-1])
 
 
-def leaves(name: str, scope: Mapping[str, Any]) -> list[Leaf]:
+def collect_scalar_values(name: str, scope: Mapping[str, Any]) -> list[Leaf]:
     """Return the untemplated scalars of a variable and of the variables that its templates refer to."""
     found: list[Leaf] = []
     seen: set[Steps] = {(name,)}
 
-    def visit(path: Steps, value: Any, referenced: bool) -> None:
+    def collect_nested_scalars(path: Steps, value: Any, referenced: bool) -> None:
         if isinstance(value, Mapping):
             for key, below in value.items():
-                visit((*path, key), below, referenced)
+                collect_nested_scalars((*path, key), below, referenced)
         elif isinstance(value, list | tuple):
             for below in value:
-                visit(path, below, referenced)
+                collect_nested_scalars(path, below, referenced)
         else:
             found.append(Leaf(path, value, referenced))
-            for steps in _references(str(value)) if _is_template(value) else ():
+            for steps in _template_variable_references(str(value)) if _is_template(value) else ():
                 if steps not in seen and steps[0] in scope and steps[0] not in _NOT_FOLLOWED:
                     seen.add(steps)
-                    visit(*_descend(steps, scope), True)
+                    collect_nested_scalars(*_follow_nested_keys(steps, scope), True)
 
-    visit(*_descend((name,), scope), False)
+    collect_nested_scalars(*_follow_nested_keys((name,), scope), False)
     return found
 
 
@@ -79,7 +79,7 @@ def _is_template(value: Any) -> bool:
     return isinstance(value, str) and ("{{" in value or "{%" in value)
 
 
-def _descend(steps: Steps, scope: Mapping[str, Any]) -> tuple[Steps, Any]:
+def _follow_nested_keys(steps: Steps, scope: Mapping[str, Any]) -> tuple[Steps, Any]:
     """Look up the nested keys `steps` in `scope`, stopping at the first missing key. Return the keys found and the value reached."""
     path: Steps = ()
     value: Any = scope
@@ -94,22 +94,22 @@ def _descend(steps: Steps, scope: Mapping[str, Any]) -> tuple[Steps, Any]:
 
 
 @cache
-def _references(template: str) -> tuple[Steps, ...]:
+def _template_variable_references(template: str) -> tuple[Steps, ...]:
     """Return the variables that a template reads, with their constant keys. For example, ``{{ a.b }}`` gives ``("a", "b")``."""
     try:
-        return tuple(_chains(_JINJA.parse(template)))
+        return tuple(_variable_access_paths(_JINJA.parse(template)))
     except TemplateSyntaxError:
         return ()
 
 
-def _chains(node: nodes.Node) -> Iterator[Steps]:
+def _variable_access_paths(node: nodes.Node) -> Iterator[Steps]:
     steps: list[Any] = []
     while isinstance(node, nodes.Getattr | nodes.Getitem):
         if isinstance(node, nodes.Getattr):
             steps.insert(0, node.attr)
         else:
             steps.insert(0, node.arg.value if isinstance(node.arg, nodes.Const) else None)
-            yield from _chains(node.arg)
+            yield from _variable_access_paths(node.arg)
         node = node.node
     if isinstance(node, nodes.Name):
         skipped = {"hostvars": 2, "vars": 1, "cluster_option": 1}.get(node.name, 0)
@@ -119,7 +119,7 @@ def _chains(node: nodes.Node) -> Iterator[Steps]:
         if constants[:1] in (["vars"], ["ansible.builtin.vars"]):
             yield from ((name, *steps) for name in constants[1:])
     for child in node.iter_child_nodes():
-        yield from _chains(child)
+        yield from _variable_access_paths(child)
 
 
 class Sources:
@@ -136,7 +136,7 @@ class Sources:
         """Return whether a value is encrypted with Ansible Vault, either inline or because its whole file is encrypted."""
         if isinstance(leaf.value, EncryptedString):
             return True
-        path = leaf.origin.path if leaf.origin else None
+        path = leaf.source_position.path if leaf.source_position else None
         if path and path not in self._encrypted:
             self._encrypted[path] = False
             # Open only regular files. The path may be a named pipe that Ansible has already read, and opening it again would block.
@@ -145,7 +145,7 @@ class Sources:
                     self._encrypted[path] = file.read(len(_VAULT_HEADER)) == _VAULT_HEADER
         return bool(path and self._encrypted[path])
 
-    def secrets(self, found: list[Leaf]) -> frozenset[str]:
+    def decrypt_secret_values(self, found: list[Leaf]) -> frozenset[str]:
         """Return the plain text of the vault-encrypted values in `found`.
 
         A fully encrypted file may also contain ordinary settings. Its harmless values, such as booleans and small numbers, are omitted.
@@ -155,24 +155,24 @@ class Sources:
             if leaf.value is not None and not _is_template(leaf.value) and self.is_encrypted(leaf):
                 # Ignore a value that cannot be decrypted. It may belong to an unused template branch, so the run may not need it.
                 with contextlib.suppress(AnsibleError):
-                    if isinstance(leaf.value, EncryptedString) or not is_commonplace(str(leaf.value)):
+                    if isinstance(leaf.value, EncryptedString) or not is_harmless_value(str(leaf.value)):
                         texts.add(str(leaf.value).strip())
         return frozenset(texts - {""})
 
-    def typed(self, leaf: Leaf) -> str | None:
+    def find_literal_source_text(self, leaf: Leaf) -> str | None:
         """Return a number, boolean or date exactly as the user wrote it, such as "3.10" for the float 3.1.
 
         Return None for other types, or if the text cannot be found.
         """
-        origin = leaf.origin
+        origin = leaf.source_position
         if origin is None or not isinstance(leaf.value, int | float | datetime.date):
             return None
-        for text in self._read(origin.path or ""):
+        for text in self._read_source_texts(origin.path or ""):
             if origin.col_num:
-                candidates = [self._index(text).get((origin.line_num, origin.col_num), "")]
+                candidates = [self._index_scalars_by_position(text).get((origin.line_num, origin.col_num), "")]
             else:
                 # Ansible records no column for INI files and no line for JSON, so search the text for the assignment.
-                lines = self._split(text)[origin.line_num - 1 : origin.line_num] if origin.line_num else [text]
+                lines = self._split_lines_cached(text)[origin.line_num - 1 : origin.line_num] if origin.line_num else [text]
                 assigned = rf"""(?<![\w.]){re.escape(str(leaf.path[-1]))}["']?\s*[=:]\s*["']?(\[[^\]]*|[\w.+-]+)"""
                 candidates = re.findall(r"[\w.+-]+", " ".join(re.findall(assigned, "".join(lines))))
             for candidate in candidates:
@@ -181,7 +181,7 @@ class Sources:
                         return candidate
         return None
 
-    def _read(self, path: str) -> list[str]:
+    def _read_source_texts(self, path: str) -> list[str]:
         """Return a list with the decrypted text of a file. If `path` is empty, return the -e options that contain inline YAML or JSON."""
         if path not in self._texts:
             self._texts[path] = [] if path else [str(text) for text in context.CLIARGS.get("extra_vars", ()) if text.startswith("{")]
@@ -190,12 +190,12 @@ class Sources:
                     self._texts[path] = [str(self._loader.get_text_file_contents(path))]
         return self._texts[path]
 
-    def _split(self, text: str) -> list[str]:
+    def _split_lines_cached(self, text: str) -> list[str]:
         if text not in self._lines:
             self._lines[text] = text.splitlines()
         return self._lines[text]
 
-    def _index(self, text: str) -> dict[Position, str]:
+    def _index_scalars_by_position(self, text: str) -> dict[Position, str]:
         """Map (line, column) positions in a YAML document to scalar text. A mapping value is also listed under its key's position."""
         if text not in self._scalars:
             found = self._scalars[text] = {}
@@ -205,34 +205,34 @@ class Sources:
             while pending:
                 node = pending.pop()
                 if isinstance(node, yaml.ScalarNode):
-                    found[_position(node)] = node.value
+                    found[_yaml_node_position(node)] = node.value
                 elif isinstance(node, yaml.CollectionNode) and node not in seen:
                     seen.add(node)
                     for key, value in node.value if isinstance(node, yaml.MappingNode) else ():
                         if isinstance(value, yaml.ScalarNode):
-                            found[_position(key)] = value.value
+                            found[_yaml_node_position(key)] = value.value
                     pending += [value for _, value in node.value] if isinstance(node, yaml.MappingNode) else node.value
         return self._scalars[text]
 
 
-def _position(node: yaml.Node) -> Position:
+def _yaml_node_position(node: yaml.Node) -> Position:
     return node.start_mark.line + 1, node.start_mark.column + 1
 
 
-def with_secrets(value: Any, secrets: frozenset[str]) -> Any:
+def wrap_secret_values(value: Any, secrets: frozenset[str]) -> Any:
     """Return a copy of `value` in which every scalar that contains one of the strings in `secrets` is wrapped in a Secret."""
     if not secrets:
         return value
     if isinstance(value, Mapping):
-        return {key: with_secrets(below, secrets) for key, below in value.items()}
+        return {key: wrap_secret_values(below, secrets) for key, below in value.items()}
     if isinstance(value, list | tuple):
-        return [with_secrets(below, secrets) for below in value]
+        return [wrap_secret_values(below, secrets) for below in value]
     text = str(value).lower() if isinstance(value, bool) else str(value)
     # A short secret, such as the user name "spark", can occur by chance inside an unrelated value. Match it only as a whole word.
     patterns = (re.escape(secret) if len(secret) > 7 else rf"(?<![\w./-]){re.escape(secret)}(?![\w./-])" for secret in secrets)
     return Secret(text) if value is not None and re.search("|".join(patterns), text) else value
 
 
-def marked(name: str, value: Any, scope: Mapping[str, Any], loader: Any) -> Any:
+def wrap_vault_values(name: str, value: Any, scope: Mapping[str, Any], loader: Any) -> Any:
     """Return ``value``, the templated value of the variable ``name``, with every vault-encrypted part wrapped in a Secret."""
-    return with_secrets(value, Sources(loader).secrets(leaves(name, scope)))
+    return wrap_secret_values(value, Sources(loader).decrypt_secret_values(collect_scalar_values(name, scope)))

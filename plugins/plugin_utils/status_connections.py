@@ -21,36 +21,36 @@ class Evaluation:
     firewall_fix: str = ""
 
 
-def plan(variables: Mapping[str, Any], earlier_failures: str) -> str:
+def plan_connection_tests(variables: Mapping[str, Any], earlier_failures: str) -> str:
     """Return each host's work as JSON. The firewall programs are slow to query, so only a repeated round detects them."""
-    nodes = network_status.nodes_of(_probes(variables))
+    nodes = network_status.build_nodes_from_probes(_probes_with_connections(variables))
     work: dict[str, dict[str, Any]] = {}
-    for link in network_status.links_of(nodes):
+    for link in network_status.connections_to_test(nodes):
         for name in (link.source, link.destination):
             work.setdefault(name, {"ip": nodes[name].ip, "connect": [], "find_firewall": bool(earlier_failures)})
-        work[link.source]["connect"].append(network_status.endpoint(nodes, link))
+        work[link.source]["connect"].append(network_status.destination_endpoint(nodes, link))
     return json.dumps(work)
 
 
-def evaluate(variables: Mapping[str, Any], earlier_failures: str) -> Evaluation:
+def evaluate_connection_tests(variables: Mapping[str, Any], earlier_failures: str) -> Evaluation:
     """Compare this round with the previous round. A service that restarts between a probe and a connection fails only one round."""
-    probes = _probes(variables)
+    probes = _probes_with_connections(variables)
     measured = {name: variables["hostvars"].raw_get(name).get("__status_connections", {}).get("measured") or {} for name in probes}
     if not any(measured.values()):
         return Evaluation()
-    nodes = network_status.nodes_of(probes)
-    failed = network_status.failed_links(probes, nodes, {name: result.get("errors", {}) for name, result in measured.items()})
+    nodes = network_status.build_nodes_from_probes(probes)
+    failed = network_status.failed_connections(probes, nodes, {name: result.get("errors", {}) for name, result in measured.items()})
     earlier = {Link(*link) for link in json.loads(earlier_failures or "[]")}
     blocked = {link: error for link, error in failed.items() if link in earlier}
     firewalls = {name: result.get("firewall", "") for name, result in measured.items()}
     return Evaluation(
         failed=json.dumps(list(failed)) if failed else "",
         connections=[network_status.to_failed_connection(probes, nodes, link, error) for link, error in blocked.items()],
-        firewall_fix=network_report.describe_blocked(nodes, blocked, firewalls) if blocked else "",
+        firewall_fix=network_report.describe_blocked_connections(nodes, blocked, firewalls) if blocked else "",
     )
 
 
-def _probes(variables: Mapping[str, Any]) -> dict[str, Any]:
+def _probes_with_connections(variables: Mapping[str, Any]) -> dict[str, Any]:
     probes = {}
     for name in variables["ansible_play_hosts"]:
         result = variables["hostvars"].raw_get(name).get("__status_probe") or {}

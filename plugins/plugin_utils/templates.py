@@ -9,7 +9,7 @@ from typing import Any
 from ansible.template import Templar, trust_as_template
 
 
-def render(templar: Templar, name: str, variables: Mapping[str, Any]) -> str:
+def render_template_file(templar: Templar, name: str, variables: Mapping[str, Any]) -> str:
     """Return the text of a template. `name` is relative to the variable cluster_templates."""
     source = Path(templar.template(variables["cluster_templates"]), name).read_text(encoding="utf-8")
     # A copy of the templar would have to find each of the collection's filters again, which takes milliseconds per filter.

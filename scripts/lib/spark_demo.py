@@ -114,10 +114,10 @@ def running_applications(cluster: LocalCluster) -> list[str]:
 def check_counts(counts: dict[str, int]) -> str:
     """Compare Spark's counts with a count made without Spark, and return a summary. Raises Failure if they differ."""
     expected = wordcount.count_words(TEXT.read_text(encoding="utf-8"))
-    differences = wordcount.differences(expected, counts)
+    differences = wordcount.describe_count_differences(expected, counts)
     if differences:
         raise Failure(f"the counts are wrong: {'; '.join(differences)}")
-    most_frequent = ", ".join(f"{word} {count}" for word, count in wordcount.top(counts, 5))
+    most_frequent = ", ".join(f"{word} {count}" for word, count in wordcount.most_frequent_words(counts, 5))
     return f"the counts of all {len(counts)} distinct words are correct; the most frequent are: {most_frequent}"
 
 

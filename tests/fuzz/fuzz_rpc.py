@@ -37,8 +37,8 @@ for folder in (ROOT / "daemons", ROOT / "tests" / "unit" / "sparkd"):
 from java_graphs import difference, random_graph, recorded
 
 from sparkd.rpc.java.graph import StreamError
-from sparkd.rpc.java.reader import read
-from sparkd.rpc.java.writer import write
+from sparkd.rpc.java.reader import deserialize
+from sparkd.rpc.java.writer import serialize
 from sparkd.rpc.spark import auth_engine, ciphers, codec, frames, sasl
 from sparkd.rpc.spark.frames import AuthError, FrameError
 from sparkd.rpc.spark.handshake import ClientHandshake, ServerHandshake
@@ -86,14 +86,14 @@ class Fuzzer:
     @cached_property
     def _corpus(self) -> list[bytes]:
         random = Random(self.seed)  # noqa: S311
-        return self._recorded * 10 + [write(random_graph(random, random.randint(1, 12))) for _ in range(300)]
+        return self._recorded * 10 + [serialize(random_graph(random, random.randint(1, 12))) for _ in range(300)]
 
     def _measure_cpu_limit(self) -> float:
         """Return the CPU seconds that one input may use on this machine."""
         streams = self._recorded * math.ceil(LARGE / sum(map(len, self._recorded)))
         began = time.process_time()
         for stream in streams:
-            reader.read(stream)  # The fuzzer's own tests replace the global `read`.
+            reader.deserialize(stream)  # The fuzzer's own tests replace the global `deserialize`.
         return SLOW_RATIO * (time.process_time() - began) * LARGE / sum(map(len, streams))
 
     def run(self, number: int) -> None:
@@ -120,14 +120,14 @@ class Fuzzer:
 
     def _stream(self, random: Random, number: int) -> str:
         stream = self._mutated(random, random.choice(self._corpus))
-        graph = read(stream)
+        graph = deserialize(stream)
         if number % ROUND_TRIP == 0:
             try:
-                again = write(graph)
-                why = difference(graph, read(again))
+                again = serialize(graph)
+                why = difference(graph, deserialize(again))
             except StreamError as error:
                 raise BrokenError(f"input {number} of seed {self.seed}: accepted, but not when it was written again: {error}") from error
-            if why is not None or write(read(again)) != again:
+            if why is not None or serialize(deserialize(again)) != again:
                 raise BrokenError(f"input {number} of seed {self.seed}: another graph when written and read again: {why}")
         return "stream accepted"
 
@@ -141,14 +141,14 @@ class Fuzzer:
             stream = random.choice(self._recorded)
             if random.random() < 0.3:
                 stream = self._mutated(random, stream)
-            body = frames.request_body(random.choice((None, Address("h", 1))), Address("localhost", 7077), "Master", stream)
+            body = frames.encode_request_body(random.choice((None, Address("h", 1))), Address("localhost", 7077), "Master", stream)
             kind = random.randint(0, 3)
             if kind == 0:
-                wire += frames.request_frame(random.getrandbits(63), body)
+                wire += frames.encode_request_frame(random.getrandbits(63), body)
             elif kind == 1:
-                wire += frames.one_way_frame(body)
+                wire += frames.encode_one_way_frame(body)
             else:
-                wire += frames.response_frame(1, stream) if kind == 2 else frames.failure_frame(2, "why\udcff")
+                wire += frames.encode_response_frame(1, stream) if kind == 2 else frames.encode_failure_frame(2, "why\udcff")
         if random.random() < 0.7:
             head = random.choice((len(wire), 120))  # Mutate the header more often, because it holds the length fields.
             wire = self._mutated(random, wire[:head]) + wire[head:]
@@ -158,13 +158,13 @@ class Fuzzer:
             size = random.choice((1, 7, 100, 5000, len(wire)))
             parser.feed(wire[fed : fed + size])
             fed += size
-            while (frame := parser.next()) is not None:
+            while (frame := parser.next_frame()) is not None:
                 found += 1
                 if frame.type in (frames.RPC_REQUEST, frames.ONE_WAY):
                     codec.decode(frames.parse_request(frame.body).stream, self._lines)
                 elif frame.type == frames.RPC_FAILURE:
-                    frames.failure_text(frame)
-            if parser.pending > fed:
+                    frames.decode_failure_text(frame)
+            if parser.pending_bytes > fed:
                 raise BrokenError(f"input {number} of seed {self.seed}: the parser holds more than it was fed")
         return "frames accepted" if found else "frames incomplete"
 
@@ -175,14 +175,14 @@ class Fuzzer:
         with _seeded(random):
             client, server = ClientHandshake(client_auth), ServerHandshake(auth)
             for _ in range(4):
-                data = client.output()
+                data = client.take_outgoing_bytes()
                 if client.done:
-                    frame = frames.request_frame(1, b"a message")
+                    frame = frames.encode_request_frame(1, b"a message")
                     data = frame if client.cipher is None else client.cipher.encrypt(frame)
                 if not server.done:
                     server.receive(self._damaged(random, data))
                 if not client.done:
-                    client.receive(self._damaged(random, server.output()))
+                    client.receive(self._damaged(random, server.take_outgoing_bytes()))
                 if (client.done or server.done) and client_auth.secret != auth.secret:
                     raise BrokenError(f"input {number} of seed {self.seed}: a handshake succeeded with the wrong secret")
         return "handshake accepted" if client.done and server.done else "handshake incomplete"

@@ -43,7 +43,7 @@ def brief_jvms(temporary_directory: Path) -> Iterator[None]:
 @pytest.fixture(scope="module", autouse=True)
 def deployed_workers() -> Iterator[None]:
     """Give each worker of a LocalCluster the environment of a deployed worker."""
-    write_conf = LocalCluster._conf
+    write_conf = LocalCluster._write_daemon_config
 
     def write_deployed_conf(cluster: LocalCluster, name: str, properties: Mapping[str, str]) -> dict[str, str]:
         environ = write_conf(cluster, name, properties)
@@ -52,7 +52,7 @@ def deployed_workers() -> Iterator[None]:
         return environ
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(LocalCluster, "_conf", write_deployed_conf)
+        patch.setattr(LocalCluster, "_write_daemon_config", write_deployed_conf)
         yield
 
 

@@ -175,7 +175,7 @@ class Server:
     def pause(self) -> None:
         """Send SIGSTOP. The server's connections stay open, but it no longer responds."""
         os.kill(self.pid, signal.SIGSTOP)
-        while not proc.all_stopped(self.pid):
+        while not proc.are_all_threads_stopped(self.pid):
             time.sleep(0.002)
 
     def resume(self) -> None:
@@ -189,7 +189,7 @@ class Server:
     def mode(self) -> str:
         """Return leader, follower, standalone, looking (no quorum) or down."""
         try:
-            return fourletter.srvr("127.0.0.1", self.client_port, 1.0).mode
+            return fourletter.query_srvr("127.0.0.1", self.client_port, 1.0).mode
         except fourletter.NotServing:
             return "looking"
         except fourletter.FourLetterError:

@@ -16,7 +16,7 @@ from ensemble import Ensemble
 from masters import Masters, Watch, find_spark
 from polling import DEADLINE_S, until
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import master_health
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import query_master_health
 from latchkeeper import rules, zk
 
 #: The session timeout is long, so that a session cannot expire before the fence or the handover deletes its latch.
@@ -171,11 +171,11 @@ def test_a_standby_is_healthy_only_with_a_latch(cluster: tuple[Ensemble, Masters
     def healthy() -> list[bool]:
         """Return the standby's health as its own host and as the leader's host report it."""
         prefix = ["env", f"PYTHONPATH={leader.environment()['PYTHONPATH']}"]
-        return [master_health(standby.page, [*prefix, *host.command()], host is standby).healthy for host in (standby, leader)]
+        return [query_master_health(standby.page, [*prefix, *host.command()], host is standby).healthy for host in (standby, leader)]
 
     until(lambda: healthy() == [True, True], 60)
     with zk.Election(ensemble.connect, "/spark", timeout_s=10) as line:
         for latch in latches(ensemble)[1:]:
-            line.delete(latch)
+            line.delete_latch(latch)
     assert (standby.status(), healthy()) == ("STANDBY", [False, False])
     standby.kill()

@@ -75,17 +75,17 @@ def variables(tmp_path):
 
 
 def installed(variables, lock, cache, bundle=""):
-    return [spark_extras.download(jar, cache, bundle)[0].name for jar in maven.jars(lock, variables["spark_maven_repositories"])]
+    return [spark_extras.download_jar(jar, cache, bundle)[0].name for jar in maven.locked_jars(lock, variables["spark_maven_repositories"])]
 
 
 def test_a_bundle_and_another_controller_get_the_same_jars_without_those_of_spark(variables, tmp_path, monkeypatch):
     writer = BundleWriter(tmp_path / "bundle")
-    Contents(writer, tmp_path, hosts=[])._add_spark_host(variables, "4.3.0")
-    writer.finish()
-    monkeypatch.delattr(maven, "resolve")
-    lock = maven.locked(variables, {}, str(writer.directory))
+    Contents(writer, tmp_path, hosts=[])._add_spark_host_downloads(variables, "4.3.0")
+    writer.write_manifest_and_prune()
+    monkeypatch.delattr(maven, "resolve_connectors")
+    lock = maven.resolve_connector_lock(variables, {}, str(writer.directory))
     assert "hidden" not in str(lock)
-    assert maven.locked(variables, lock) == lock
+    assert maven.resolve_connector_lock(variables, lock) == lock
     expected = ["com.shop@app-1.jar", "com.shop@lib-1.jar", "org.other@json-1.jar", "org.postgresql@postgresql-1.jar"]
     assert installed(variables, lock, tmp_path / "second") == expected
     write_jar(tmp_path / "maven/com/shop/lib/1/lib-1.jar", "Replaced")
@@ -93,22 +93,22 @@ def test_a_bundle_and_another_controller_get_the_same_jars_without_those_of_spar
     with pytest.raises(ArtifactError, match="Bad checksum"):
         installed(variables, lock, tmp_path / "third")
     with pytest.raises(ArtifactError, match="does not contain the connectors kafka"):
-        maven.locked(variables | {"spark_connectors": ["kafka"]}, lock, str(writer.directory))
+        maven.resolve_connector_lock(variables | {"spark_connectors": ["kafka"]}, lock, str(writer.directory))
 
 
 def test_a_releases_excluded_group_is_installed_only_on_request(variables, tmp_path, monkeypatch):
     monkeypatch.setitem(maven.EXCLUDED_GROUPS, "com.shop:app:1", "org.other")
     for requested in ([], ["org.other:json:1"]):
-        lock = maven.locked(variables | {"spark_connectors": ["com.shop:app:1", *requested]}, {})
+        lock = maven.resolve_connector_lock(variables | {"spark_connectors": ["com.shop:app:1", *requested]}, {})
         assert ("org.other@json-1.jar" in installed(variables, lock, tmp_path)) == bool(requested)
 
 
 def test_errors_name_the_module_or_the_rejected_login(variables, tmp_path):
     with pytest.raises(ArtifactError, match=r"com\.shop.typo.1: not found") as missing:
-        maven.locked(variables | {"spark_connectors": ["com.shop:typo:1"]}, {})
+        maven.resolve_connector_lock(variables | {"spark_connectors": ["com.shop:typo:1"]}, {})
     urls = [variables["spark_maven_repositories"][1].replace("ada", "bob"), f"{tmp_path.as_uri()}/maven"]
     with pytest.raises(ArtifactError, match="HTTP 401") as rejected:
-        maven.locked(variables | {"spark_maven_repositories": urls}, {})
+        maven.resolve_connector_lock(variables | {"spark_maven_repositories": urls}, {})
     assert "hidden" not in f"{missing.value} {rejected.value}"
 
 
@@ -117,9 +117,9 @@ def test_a_busy_repository_is_retried_three_times(variables, tmp_path, monkeypat
     variables["spark_connectors"] = ["com.shop:lib:1"]
     monkeypatch.setattr(Repository, "refusals", [429] * 4)
     with pytest.raises(ArtifactError, match="HTTP 429"):
-        maven.locked(variables, {})
+        maven.resolve_connector_lock(variables, {})
     Repository.refusals = [429, 503, 429]
-    lock = maven.locked(variables, {})
+    lock = maven.resolve_connector_lock(variables, {})
     Repository.refusals = [503]
     assert installed(variables, lock, tmp_path / "second") == ["com.shop@lib-1.jar"]
     assert Repository.refusals == []
@@ -131,7 +131,7 @@ def test_the_default_repository_is_the_one_that_ivy_uses(version, tmp_path):
     statement = "System.out.print(org.apache.ivy.plugins.resolver.IBiblioResolver.DEFAULT_M2_ROOT);"
     (tmp_path / "Root.java").write_text(f"class Root {{ public static void main(String[] arguments) {{ {statement} }} }}")
     root = subprocess.run(["java", "-cp", ivy, tmp_path / "Root.java"], capture_output=True, text=True, check=True).stdout
-    assert f"{maven.default_repository(ivy)}/" == root
+    assert f"{maven.read_maven_central_url(ivy)}/" == root
 
 
 def test_a_spark_without_a_usable_ivy_is_rejected(tmp_path):
@@ -139,4 +139,4 @@ def test_a_spark_without_a_usable_ivy_is_rejected(tmp_path):
     write_jar(tmp_path / "without-url.jar", "org/apache/ivy/plugins/resolver/IBiblioResolver")
     for name in ("missing.jar", "other.jar", "without-url.jar"):
         with pytest.raises(ArtifactError, match="spark_extra_jars"):
-            maven.default_repository(tmp_path / name)
+            maven.read_maven_central_url(tmp_path / name)

@@ -18,9 +18,9 @@ from certificates import Authority
 from inventories import SMALL_CLUSTER
 from preflight_samples import sample_facts
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import build_launcher_script
 from sparkd.config import loader, sources
-from sparkd.config.child_env import inherited
+from sparkd.config.child_env import inheritable_variables
 from sparkd.localcluster.process import MARK
 from sparkd.shared import writes_jar
 from sparkd.up import LocalCluster
@@ -209,7 +209,7 @@ def test_jobs_inherit_the_same_variables_from_loopback_and_deployed_workers(rend
     unit = (ROOT / "templates/systemd/spark-worker.sparkd.service.j2").read_text()
     settings = " ".join(re.findall(r"^Environment=(.*(?:\n .*)*)", unit, re.MULTILINE))
     unit_variables = dict.fromkeys(re.findall(r"\b([A-Z][A-Z0-9_]+)(?:':|=)", settings), "unused")
-    deployed = inherited(environment(rendered, "sparkd", SPARK_ENV_LOADED="1", **unit_variables))
+    deployed = inheritable_variables(environment(rendered, "sparkd", SPARK_ENV_LOADED="1", **unit_variables))
 
     for name in ("bin/java", "jars/spark-core_2.13-4.3.0.jar"):
         (tmp_path / name).parent.mkdir()
@@ -217,7 +217,7 @@ def test_jobs_inherit_the_same_variables_from_loopback_and_deployed_workers(rend
     environ = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "SPARK_HOME": str(tmp_path)}
     cluster = LocalCluster(tmp_path / "cluster", masters=1, workers=1, recovery="none", environ=environ)
     cluster._create_children()
-    loopback = inherited(sources.gather("worker", [], cluster.child("worker-1")._environ).environ)
+    loopback = inheritable_variables(sources.read_daemon_config("worker", [], cluster.child("worker-1")._environ).environ)
 
     assert loopback.keys() - {MARK} == deployed.keys() - unused_by_jobs
     assert loopback["SPARK_SCALA_VERSION"] == deployed["SPARK_SCALA_VERSION"]
@@ -520,7 +520,7 @@ def test_spark_environment_overrides_computed_values_and_session_variables(rende
 def test_an_application_gets_the_current_python_and_a_daemon_gets_the_launcher(rendered: Path) -> None:
     script = rendered / "packages/python3"
     script.parent.mkdir(exist_ok=True)
-    script.write_text(launcher(sys.executable))
+    script.write_text(build_launcher_script(sys.executable))
     script.chmod(0o755)
     assert environment(rendered, "packages")["PYSPARK_PYTHON"] == str(script)
     command = ["bash", "-c", f'. {rendered}/packages.spark-env.sh; echo "$PYSPARK_PYTHON"', *SUBMIT]
@@ -664,10 +664,10 @@ def test_a_master_and_a_worker_get_their_own_keys_from_the_same_files(rendered: 
     zookeeper_key = Authority(root / "tls", "zookeeper-ca").issue("master-zookeeper")
     environ = {"PATH": os.environ["PATH"], "SPARK_CONF_DIR": f"{root}/conf"}
 
-    master = loader.master_settings(sources.gather("master", [], environ))
+    master = loader.build_master_settings(sources.read_daemon_config("master", [], environ))
     shutil.rmtree(root / "master")
     master_key.unlink()
-    worker = loader.worker_settings(sources.gather("worker", ["--host", "127.0.0.1", "spark://h1:7077"], environ))
+    worker = loader.build_worker_settings(sources.read_daemon_config("worker", ["--host", "127.0.0.1", "spark://h1:7077"], environ))
 
     assert not master.apache_workers
     assert (master.policy.silence_timeout_s, master.recovery.short_lease_s) == (5.0, 3.0)

@@ -11,7 +11,7 @@ from ensemble import Ensemble, Server
 from kazoo.client import KazooClient
 from polling import until
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import plan_membership_change
 from probes import fourletter
 
 pytestmark = pytest.mark.lease
@@ -30,21 +30,21 @@ def session(hosts: str) -> Iterator[KazooClient]:
 
 def test_one_server_is_standalone(zookeeper: Ensemble) -> None:
     host, port = zookeeper.hosts[0]
-    assert fourletter.ruok(host, port)
-    assert fourletter.srvr(host, port).mode == "standalone"
+    assert fourletter.query_ruok(host, port)
+    assert fourletter.query_srvr(host, port).mode == "standalone"
     with pytest.raises(fourletter.NotAllowed):
-        fourletter.ask(host, port, "conf")
+        fourletter.send_command(host, port, "conf")
 
 
 def test_a_leader_counts_its_followers(shared_ensemble: Ensemble) -> None:
     leader = shared_ensemble.leader()
     assert len(shared_ensemble.followers()) == 2
-    monitor = fourletter.mntr("127.0.0.1", leader.client_port)
+    monitor = fourletter.query_mntr("127.0.0.1", leader.client_port)
     assert (monitor.server_state, monitor.synced_followers, monitor.quorum_size) == ("leader", 2, 3)
     with session(shared_ensemble.followers()[0].endpoint) as client:
         client.create("/proof", b"x")
         client.delete("/proof")
-    until(lambda: fourletter.srvr("127.0.0.1", leader.client_port).epoch >= 1, 20)
+    until(lambda: fourletter.query_srvr("127.0.0.1", leader.client_port).epoch >= 1, 20)
 
 
 def test_cons_lists_the_session_as_the_owner_of_ephemeral_nodes(shared_ensemble: Ensemble) -> None:
@@ -67,7 +67,7 @@ def test_losing_servers(ensemble: Ensemble) -> None:
     second = ensemble.leader()
     assert second is not first
     assert first.mode() == "down"
-    until(lambda: fourletter.mntr("127.0.0.1", second.client_port).synced_followers == 1, 20)
+    until(lambda: fourletter.query_mntr("127.0.0.1", second.client_port).synced_followers == 1, 20)
 
     first.start()
     ensemble.wait_for_quorum(members=3)
@@ -77,7 +77,7 @@ def test_losing_servers(ensemble: Ensemble) -> None:
     for server in rest:
         server.kill()
     until(lambda: first.mode() == "looking", 20)
-    assert fourletter.ruok("127.0.0.1", first.client_port), "ruok must succeed without a quorum"
+    assert fourletter.query_ruok("127.0.0.1", first.client_port), "ruok must succeed without a quorum"
 
 
 def test_a_paused_server_is_silent(shared_ensemble: Ensemble) -> None:
@@ -85,7 +85,7 @@ def test_a_paused_server_is_silent(shared_ensemble: Ensemble) -> None:
     follower.pause()
     try:
         with pytest.raises(fourletter.Silent):
-            fourletter.srvr("127.0.0.1", follower.client_port, timeout_s=0.5)
+            fourletter.query_srvr("127.0.0.1", follower.client_port, timeout_s=0.5)
     finally:
         follower.resume()
     until(lambda: follower.mode() == "follower", 20)
@@ -110,7 +110,7 @@ def test_growing_in_the_order_of_the_plan_keeps_the_data(zookeeper_jars: Path, t
             for number in range(20):
                 client.create(f"/kept-{number}", b"x" * 1000)
 
-        order = plan({s.myid: s.line for s in grown.servers}, {str(s.myid): seen(s, old) for s in [*fresh, *old]})
+        order = plan_membership_change({s.myid: s.line for s in grown.servers}, {str(s.myid): seen(s, old) for s in [*fresh, *old]})
         assert order["switch"]
         for server in old:
             server.stop()

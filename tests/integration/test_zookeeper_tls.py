@@ -20,7 +20,7 @@ from ensemble import Ensemble
 from inventories import PLAIN
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, layout, names, plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_properties
 from latchkeeper import zk
 from probes import fourletter
 
@@ -39,9 +39,11 @@ def write_certificates(directory: Path) -> None:
             ("server.pem", layout.ZOOKEEPER_SERVER),
         )
     ]
-    request = plan.Request("zk", names.required_names(["localhost", "127.0.0.1"], "names"), plan.Lifetime(30, 10), now, "")
-    request = dataclasses.replace(request, local_names=names.required_names(["own-name"], "names"))
-    for entry in plan.plan(files, {}, {"zookeeper": authority.generate("test", now)}, request, str(directory / "expiry.json")).entries:
+    request = plan.Request("zk", names.parse_x509_names(["localhost", "127.0.0.1"], "names"), plan.Lifetime(30, 10), now, "")
+    request = dataclasses.replace(request, local_names=names.parse_x509_names(["own-name"], "names"))
+    for entry in plan.plan_certificate_files(
+        files, {}, {"zookeeper": authority.generate_ca("test", now)}, request, str(directory / "expiry.json")
+    ).entries:
         Path(entry.path).write_bytes(entry.content)
 
 
@@ -57,7 +59,7 @@ def access(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 @pytest.fixture(scope="module")
 def secure(zookeeper_jars: Path, access: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ensemble]:
     environment = jinja2.Environment(loader=jinja2.FileSystemLoader(ROOT / "templates/zookeeper"), trim_blocks=True)  # noqa: S701
-    environment.filters |= {"spark_ha.standalone.java_properties": java_properties, "quote": lambda text: shlex.quote(str(text))}
+    environment.filters |= {"spark_ha.standalone.java_properties": format_java_properties, "quote": lambda text: shlex.quote(str(text))}
     ensemble = Ensemble(zookeeper_jars, tmp_path_factory.mktemp("secure"), size=2)
     variables: dict[str, Any] = {}
     for role in ("cluster", "zookeeper"):
@@ -82,7 +84,7 @@ def test_probes_use_tls(secure: Ensemble, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(zk, "ASK_S", 30)
     monkeypatch.setattr(zk, "SESSION_S", 60)
     assert fourletter.uses_tls(*secure.hosts[0], 30)
-    assert {fourletter.mntr(*host, 30).server_state for host in secure.hosts} == {"leader", "follower"}
+    assert {fourletter.query_mntr(*host, 30).server_state for host in secure.hosts} == {"leader", "follower"}
     with zk.Election(secure.connect, "/spark", 60) as election:
         assert election.latches(30) == []
 
@@ -112,13 +114,13 @@ def test_clients_without_a_valid_certificate_get_no_data(
 ) -> None:
     monkeypatch.setattr(fourletter, "ACCESS_DIR", tmp_path)
     with pytest.raises(fourletter.FourLetterError):
-        fourletter.srvr(*secure.hosts[0], 1)
+        fourletter.query_srvr(*secure.hosts[0], 1)
     write_certificates(tmp_path)
     shutil.copy(access / "zookeeper-ca.pem", tmp_path)
     with pytest.raises(fourletter.FourLetterError):
-        fourletter.srvr(*secure.hosts[0], 5)
+        fourletter.query_srvr(*secure.hosts[0], 5)
 
 
 def test_probes_with_a_certificate_also_reach_a_server_without_tls(access: Path, zookeeper: Ensemble) -> None:
     assert not fourletter.uses_tls(*zookeeper.hosts[0], 30)
-    assert fourletter.srvr(*zookeeper.hosts[0], 30).mode == "standalone"
+    assert fourletter.query_srvr(*zookeeper.hosts[0], 30).mode == "standalone"

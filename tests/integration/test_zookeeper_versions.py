@@ -30,12 +30,12 @@ def test_a_rolling_downgrade_keeps_the_data_and_the_sessions(zookeeper_jars: Pat
             client.create(path, value, ACL)
 
         for server in (*ensemble.followers(), ensemble.leader()):
-            newer_version = fourletter.srvr("127.0.0.1", server.client_port, 60).version
+            newer_version = fourletter.query_srvr("127.0.0.1", server.client_port, 60).version
             server.stop()
             server.jars = Path(os.environ["SPARK_HOME_3_5"], "jars")
             server.start()
             ensemble.wait_for_quorum(members=size)
-            assert fourletter.srvr("127.0.0.1", server.client_port, 60).version != newer_version
+            assert fourletter.query_srvr("127.0.0.1", server.client_port, 60).version != newer_version
             client.retry(client.set, "/latch", str(server.myid).encode())
 
         assert {path: client.retry(client.get, path)[0] for path in records} == records

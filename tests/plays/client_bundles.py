@@ -16,9 +16,9 @@ SPARK_SECRET = "b0a5c1d2e3f4a5b6"
 
 def deploy(root: Path) -> None:
     now = datetime.now(UTC)
-    web = authority.generate("test", now)
-    master = web.issue("m", [authority.SERVER], names.required_names(["m"], ""), now, timedelta(days=9))
-    files = {"web.pem": web.pem, "web-ca.pem": pem.certificates_pem(web.certificates), "master-web.pem": master.pem}
+    web = authority.generate_ca("test", now)
+    master = web.issue_certificate("m", [authority.SERVER], names.parse_x509_names(["m"], ""), now, timedelta(days=9))
+    files = {"web.pem": web.pem_text, "web-ca.pem": pem.certificates_to_pem(web.certificates), "master-web.pem": master.pem_text}
     for name, text in {**files, "rest.key": "A" * 43, "spark.secret": SPARK_SECRET}.items():
         (root / name).write_text(text)
 

@@ -20,7 +20,7 @@ from sparkd.coordination.counter import Counter
 from sparkd.coordination.filesystem.directory import RecoveryDirectory
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.files import State, load_state, save_state
 
 SECRET = "c5b2f0a1d3e4"
@@ -56,13 +56,13 @@ class Site:
     def hold(self, state: str) -> None:
         """Write a driver with this state to the store."""
         counter = Counter(self.path / "recovery")
-        counter.prepare()
-        assert counter.lock.acquire()
-        directory = RecoveryDirectory(counter.directory, counter.advance().number)
-        directory.load()
-        directory.append(RecordIndex().encode([Write("driver", "driver-1", {"state": state})]), "r")
-        directory.end()
-        counter.lock.release()
+        counter.create_directory()
+        assert counter.lock.try_acquire_lock()
+        directory = RecoveryDirectory(counter.directory, counter.increment_epoch().number)
+        directory.load_records()
+        directory.append_to_journal(RecordIndex().encode_writes([Write("driver", "driver-1", {"state": state})]), "r")
+        directory.close_journal()
+        counter.lock.release_lock()
 
     def play(self, name: str, *arguments: str, **extra: object) -> tuple[int, str]:
         given = {"cluster_sparkd": f"{self.path}/sparkd", "ansible_become": False, **self.extra, **extra}
@@ -129,8 +129,8 @@ def test_the_plan_names_idle_and_unreachable_workers(site: Site, tmp_path: Path)
     site.hold("SUBMITTED")
     assert site.play("backup.yml", backup_file=str(tmp_path / "backup.json"))[0] == 0
     (tmp_path / "recovery").rename(tmp_path / "lost")
-    layout, state = where(tmp_path / "work"), State("worker-1", Epoch("rebuilt", 1))
-    layout.make()
+    layout, state = find_layout(tmp_path / "work"), State("worker-1", Epoch("rebuilt", 1))
+    layout.create_directories()
     save_state(layout, state)
     inventory = json.loads((tmp_path / "hosts.json").read_text())
     inventory["spark_workers"] = {"hosts": {"idle": {}, "down": {"ansible_connection": "ssh", "ansible_ssh_executable": f"{tmp_path}/ssh"}}}
@@ -206,7 +206,7 @@ def test_only_old_backups_of_this_cluster_are_deleted_and_only_after_a_success(s
     site.hold("FINISHED")
     folder = tmp_path / "backups"
     assert site.play("backup.yml", backup_file=f"{folder}/mine-20200103-000000.json")[0] == 0
-    saved, records = file.verify((folder / "mine-20200103-000000.json").read_text())
+    saved, records = file.verify_backup((folder / "mine-20200103-000000.json").read_text())
 
     def variant(cluster: str = "mine", **changes: object) -> str:
         return file.encode(replace(saved, cluster=cluster, records=backup.encode(replace(records, made_ms=1, **changes)).decode()))
@@ -263,7 +263,7 @@ def test_a_daily_backup_is_read_on_the_controller_or_on_any_master(site: Site, t
     assert code != 0
     assert "restore_host=third is not a master" in output
     with pytest.raises(ValueError, match="contains no secrets"):
-        access.in_backup(json.loads(daily.read_text()))
+        access.extract_revocations_and_logins(json.loads(daily.read_text()))
 
 
 @pytest.mark.parametrize(("options", "days"), [((), 0), (("-e", "backup_keep=14"), 2)])

@@ -45,7 +45,9 @@ def test_secure_bundle(tmp_path: Path) -> None:
     claims = json.loads(base64.urlsafe_b64decode(first["token"].split(b".")[1] + b"=="))
     assert (claims["sub"], claims["role"]) == ("ada", "operator")
     assert b" --allow-user=ada \\\n" in first["sparkd-proxy.service"]
-    assert names.is_valid_for(pem.installed_certificates(first["driver.pem"].decode())[0], names.to_name("laptop.example.com"))
+    assert names.is_valid_for_name(
+        pem.parse_installed_certificates(first["driver.pem"].decode())[0], names.to_x509_name("laptop.example.com")
+    )
     assert ["driver.pem" in warnings_after(days, bundle) for days in (699, 701, 731)] == [False, True, True]
 
     moved = bundle.rename(tmp_path / "other place")
@@ -81,11 +83,11 @@ def test_open_bundle(tmp_path: Path) -> None:
 def test_a_bundle_names_the_deployed_python_packages(tmp_path: Path) -> None:
     deploy(tmp_path)
     lock = "".join(f"{pin} \\\n    --hash=sha256:{'0' * 64}\n" for pin in ("pandas==2.3.3", "pyarrow==21.0.0"))
-    directory, bundle = tmp_path / python_packages.name_of(lock), tmp_path / "bundle"
+    directory, bundle = tmp_path / python_packages.environment_name(lock), tmp_path / "bundle"
     directory.mkdir()
     (directory / ".artifact.sha256").touch()
     (directory / "requirements.lock").write_text(lock)
-    (tmp_path / "python3").write_text(python_packages.launcher(f"{directory}/bin/python3"))
+    (tmp_path / "python3").write_text(python_packages.build_launcher_script(f"{directory}/bin/python3"))
     code, output = play(tmp_path, cluster_packages_dir=str(tmp_path), spark_python=sys.executable)
     assert code == 0, output
     assert (bundle / "requirements.txt").read_text() == "pandas==2.3.3\npyarrow==21.0.0\n"

@@ -53,7 +53,7 @@ def test_only_a_secure_server_has_a_token_and_a_tls_proxy(tmp_path: Path) -> Non
     (tmp_path / "jars/spark-connect_2.13-4.3.0.jar").touch()
     Authority(tmp_path).issue("host-web")
     code, output = install(tmp_path, secure=True)
-    token = settings.token(SECRET)
+    token = settings.derive_client_token(SECRET)
     assert code == 0 and token not in output, output
     (holder,) = [path for path in tmp_path.iterdir() if path.is_file() and token.encode() in path.read_bytes()]
     assert holder.name == "connect.env" and not holder.stat().st_mode & 0o007

@@ -32,7 +32,7 @@ def test_haproxy_accepts_the_configuration(tmp_path: Path, secure: bool) -> None
 def test_only_an_operators_bundle_has_the_token(tmp_path: Path) -> None:
     deploy(tmp_path)
     (tmp_path / "connect.json").write_text(json.dumps({"spark_connect": {"hosts": {"c": {}}}}))
-    inventory, bundle, token = ("-i", str(tmp_path / "connect.json")), tmp_path / "bundle", settings.token(SPARK_SECRET)
+    inventory, bundle, token = ("-i", str(tmp_path / "connect.json")), tmp_path / "bundle", settings.derive_client_token(SPARK_SECRET)
     code, output = play(tmp_path, *inventory, cluster_secure=True, spark_connect_balancer="lb")
     assert code == 0 and token not in output, output
     shell = subprocess.run(["bash", "-c", '. "$0" && env', bundle / "connect.sh"], capture_output=True, text=True, check=True)

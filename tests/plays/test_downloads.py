@@ -139,7 +139,7 @@ def test_archive_is_cached_and_downloaded_again_when_damaged(tmp_path: Path, mir
     assert made["changed"] is True, made
     assert (made["scala_version"], made["zookeeper_version"], made["py4j_version"]) == ("2.13.18", "3.9.5", "0.10.9.9")
     assert origin.url in made["origin"], "the mirror's own checksum must not vouch for its file"
-    assert artifacts.digest_of(Path(made["spark"]["path"])) == made["spark"]["sha256"]
+    assert artifacts.file_digest(Path(made["spark"]["path"])) == made["spark"]["sha256"]
     assert not [path.name for path in tmp_path.iterdir() if "part" in path.name or "download" in path.name]
 
     asked = len(origin.asked)
@@ -175,7 +175,7 @@ def test_archive_with_a_bad_checksum_keeps_nothing(tmp_path: Path, mirrors: tupl
 def test_archive_is_unpacked_once_and_replaced_completely(tmp_path: Path) -> None:
     archive = tmp_path / "scala.tgz"
     archive.write_bytes(release())
-    digest, dest = artifacts.digest_of(archive), tmp_path / "opt/scala"
+    digest, dest = artifacts.file_digest(archive), tmp_path / "opt/scala"
     arguments = {"dest": str(dest), "sha256": digest, "candidates": [str(tmp_path / "gone"), str(archive)], "strip_components": 1}
     assert module("artifact_unpack", {**arguments, "candidates": []}) | {"invocation": 0} == {
         "changed": False, "needed": True, "problems": [], "invocation": 0,
@@ -188,7 +188,7 @@ def test_archive_is_unpacked_once_and_replaced_completely(tmp_path: Path) -> Non
 
     (dest / "stray").write_text("of a person")
     archive.write_bytes(release(b"newer"))
-    assert module("artifact_unpack", {**arguments, "sha256": artifacts.digest_of(archive)})["changed"] is True
+    assert module("artifact_unpack", {**arguments, "sha256": artifacts.file_digest(archive)})["changed"] is True
     assert not (dest / "stray").exists()
     assert [path.name for path in dest.parent.iterdir()] == ["scala"]
 
@@ -196,7 +196,7 @@ def test_archive_is_unpacked_once_and_replaced_completely(tmp_path: Path) -> Non
 def test_unpacked_files_are_readable_despite_a_strict_umask(tmp_path: Path) -> None:
     archive, dest = tmp_path / "scala.tgz", tmp_path / "opt/scala"
     archive.write_bytes(release())
-    arguments = {"dest": str(dest), "sha256": artifacts.digest_of(archive), "candidates": [str(archive)], "strip_components": 1}
+    arguments = {"dest": str(dest), "sha256": artifacts.file_digest(archive), "candidates": [str(archive)], "strip_components": 1}
     before = os.umask(0o077)
     try:
         assert module("artifact_unpack", arguments)["changed"] is True
@@ -233,7 +233,7 @@ def test_an_archive_that_causes_many_tar_warnings_is_unpacked(tmp_path: Path) ->
             tar.addfile(info)
     arguments = {
         "dest": str(tmp_path / "opt/x"),
-        "sha256": artifacts.digest_of(archive),
+        "sha256": artifacts.file_digest(archive),
         "candidates": [str(archive)],
         "strip_components": 1,
     }

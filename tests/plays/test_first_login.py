@@ -20,7 +20,7 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import ulimit
+from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import format_ulimit
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 START = """
@@ -57,7 +57,7 @@ def sshd() -> Iterator[Sshd]:
     if not images:
         pytest.skip("no image of a lab host: `make lab` or `make molecule` builds one")
     limits = [
-        f"--ulimit={ulimit(name, resource.getrlimit(kind)[1], wanted)}"
+        f"--ulimit={format_ulimit(name, resource.getrlimit(kind)[1], wanted)}"
         for name, kind, wanted in (("nofile", resource.RLIMIT_NOFILE, 524288), ("nproc", resource.RLIMIT_NPROC, 32768))
     ]
     password = secrets.token_urlsafe(12)

@@ -6,15 +6,15 @@ import sys
 from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 
-from sparkd.coordination.zookeeper.snapshot_files import SnapshotFiles, read_record
+from sparkd.coordination.zookeeper.snapshot_files import SnapshotFiles, read_store_json
 
 
 def test_only_the_requested_master_is_forgotten(tmp_path):
     state = tmp_path / "sparkd"
     state.mkdir()
     master = SnapshotFiles(state, "a:2181/spark")
-    master.seen("cluster")
-    master.observe(["spark://b:7077", "spark://dead:7077", "spark://absent:7077"])
+    master.record_current_cluster("cluster")
+    master.record_seen_masters(["spark://b:7077", "spark://dead:7077", "spark://absent:7077"])
     (tmp_path / "zookeeper.secret").touch(0o600)
     (tmp_path / "zookeeper.secret").write_text("x" * 32)
     program = tmp_path / "program"
@@ -35,5 +35,5 @@ def test_only_the_requested_master_is_forgotten(tmp_path):
     (tmp_path / "play.json").write_text(json.dumps([{"hosts": "a", "tasks": [task, task]}]))
     code, output = run(tmp_path / "hosts.ini", tmp_path / "play.json", "-e", json.dumps(variables))
     assert code == 0, output
-    assert read_record(state).masters == {"spark://b:7077", "spark://absent:7077"}
+    assert read_store_json(state).masters == {"spark://b:7077", "spark://absent:7077"}
     assert "spark_forget_masters=absent:7077" in output

@@ -27,7 +27,7 @@ def deployed_facts(root, record, properties, secure):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
     return sample_facts(
-        layout=layout_probe.probe({"conf_dir": "/etc/spark", "host": "a", "master": False}, root),
+        layout=layout_probe.probe_deployed_layout({"conf_dir": "/etc/spark", "host": "a", "master": False}, root),
         security={"services": ["master"], "secure": secure, "zookeeper_tls": None},
         launcher={"controllers": ["memory", "cpu"]},
     )
@@ -38,7 +38,9 @@ def choices(directory, record, properties="", secure=True, **variables):
     (directory / "action_plugins").mkdir(exist_ok=True)
     (directory / "action_plugins/preflight_host.py").write_text(STUB)
     # The samples would fail the later checks.
-    (directory / "action_plugins/preflight_verdict.py").write_text(f"{VERDICT}preflight_verdict.host_rules.check = lambda *_: []\n")
+    (directory / "action_plugins/preflight_verdict.py").write_text(
+        f"{VERDICT}preflight_verdict.host_rules.run_host_checks = lambda *_: []\n"
+    )
     variables |= {
         "ansible_ssh_executable": failing_ssh(directory),
         "lock_enabled": False,

@@ -44,5 +44,5 @@ def test_the_file_follows_the_variable_and_the_masters_directory(tmp_path: Path)
     assert deploy(True, URLS | {"data-team": encrypted}) == ["m/master/notification-urls"]
     file = tmp_path / "m/master/notification-urls"
     assert (file.owner(), file.group(), file.stat().st_mode & 0o777) == ("root", "daemon", 0o640)
-    assert file.with_name("cluster.secret").exists() and UrlsFile(file).current() == URLS
+    assert file.with_name("cluster.secret").exists() and UrlsFile(file).load_current_urls() == URLS
     assert deploy(True, {}) == []

@@ -111,7 +111,7 @@ def test_a_mirror_does_not_supply_the_checksum_if_the_origin_fails(tmp_path: Pat
 
 
 def test_pyspark_comes_from_a_private_index_that_has_only_a_wheel_of_setuptools(tmp_path: Path, private: Server) -> None:
-    setuptools = wheels.setuptools_wheel(tmp_path / "seed")
+    setuptools = wheels.fetch_setuptools_wheel(tmp_path / "seed")
     files = {name.replace("jars/", "deps/jars/").removeprefix("python/"): data for name, data in SPARK_FILES.items()}
     files["setup.py"] = b"import setuptools; setuptools.setup(name='pyspark', version='4.3.0', packages=[])"
     files["pyproject.toml"] = b"[build-system]\nrequires = ['setuptools']\nbuild-backend = 'setuptools.build_meta'\n"
@@ -175,7 +175,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_a_bundle_has_each_hosts_downloads_and_no_password(site: Path) -> None:
     subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=site / "bundle", check=True)
     assert files_with_the_password(site) == [site / "hosts.json"]
-    downloads = {(site / "bundle" / name).read_bytes() for name in Bundle(site / "bundle").names("downloads")}
+    downloads = {(site / "bundle" / name).read_bytes() for name in Bundle(site / "bundle").list_bundle_files("downloads")}
     assert downloads == {b"zookeeper", b"scala", b"jar", b"x64", b"arm", b"python"}
 
 
@@ -196,7 +196,7 @@ def test_all_download_tasks_fill_an_empty_cache_from_the_bundle(site: Path, tmp_
         ("spark_artifact", {"version": "3.5.9", "source": "archive", "mirrors": "{{ spark_mirrors }}"}),
         ("artifact_fetch", {"urls": ["{{ zookeeper_mirrors[0] }}" + ZOOKEEPER], "checksum_suffix": ".sha512"}),
         ("artifact_fetch", {"urls": ["{{ hostvars.arm.java_archive }}"], "checksum": checksum(b"arm")}),
-        ("tools_bundle", {"package": f"{ROOT}/daemons/latchkeeper", "wheel": kazoo.name, "wheel_sha256": artifacts.digest_of(kazoo)}),
+        ("tools_bundle", {"package": f"{ROOT}/daemons/latchkeeper", "wheel": kazoo.name, "wheel_sha256": artifacts.file_digest(kazoo)}),
         ("sparkd_tree", {"package": f"{ROOT}/daemons/sparkd", "targets": [PLATFORM]}),
     ]
     cache = tmp_path / "cache"
@@ -208,8 +208,8 @@ def test_all_download_tasks_fill_an_empty_cache_from_the_bundle(site: Path, tmp_
         assert (cache / name).read_bytes() == (site / "cache" / name).read_bytes()
     assert (cache / "jdk.tgz").read_bytes() == b"arm"
     assert list(cache.glob("sparkd-*.tar")) and list(cache.glob("spark-ha-tools-*.tar"))
-    (jar,) = spark_extras.jars([{"url": "file:///moved/driver-4.3.0.jar", "checksum": checksum(b"jar")}])
-    assert spark_extras.download(jar, cache, str(site / "bundle"))[0].read_bytes() == b"jar"
+    (jar,) = spark_extras.parse_extra_jars([{"url": "file:///moved/driver-4.3.0.jar", "checksum": checksum(b"jar")}])
+    assert spark_extras.download_jar(jar, cache, str(site / "bundle"))[0].read_bytes() == b"jar"
 
 
 @pytest.mark.gate
@@ -220,7 +220,7 @@ def test_missing_software_is_named_and_not_downloaded(site: Path, tmp_path: Path
         artifacts.fetch_into_cache(tmp_path, [f"{public.url}/scala-2.13.18.tgz"], checksum(b"other"), bundle=bundle)
     other = Target("3.12" if PLATFORM.startswith("3.14") else "3.14", "aarch64")
     with pytest.raises(ArtifactError, match=rf"on aarch64 \(.*aiohttp.*{other} in bundle_host_platforms"):
-        wheels.target_wheels(other, (ROOT / "daemons/sparkd/requirements.lock").read_text(), tmp_path, bundle)
+        wheels.fetch_target_wheels(other, (ROOT / "daemons/sparkd/requirements.lock").read_text(), tmp_path, bundle)
     arguments = {"source": "archive", "mirrors": [public.url], "cache_dir": str(tmp_path), "bundle": bundle}
     assert "not contain Spark 4.2.0 (it has 3.5.9, 4.3.0)" in module("spark_artifact", {**arguments, "version": "4.2.0"})["msg"]
     assert "Spark 4.3.0 with sha256:" in module("spark_artifact", {**arguments, "version": "4.3.0", "checksum": checksum(b"x")})["msg"]
@@ -247,8 +247,8 @@ def test_a_local_distribution_is_needed_only_to_write_the_bundle(tmp_path: Path)
     arguments = {"version": "4.3.0", "source": "local", "path": str(package)}
     spark = module("spark_artifact", {**arguments, "cache_dir": str(tmp_path / "connected")})["spark"]
     writer = BundleWriter(tmp_path / "bundle")
-    writer.add_spark(Path(spark["path"]))
-    writer.finish()
+    writer.add_spark_archive(Path(spark["path"]))
+    writer.write_manifest_and_prune()
     package.unlink()
     arguments |= {"cache_dir": str(tmp_path / "offline"), "bundle": str(tmp_path / "bundle")}
     assert module("spark_artifact", arguments)["spark"]["sha256"] == spark["sha256"]
@@ -259,8 +259,8 @@ def test_an_update_removes_old_files_and_another_directory_is_rejected(tmp_path:
     def write(*names: str) -> bool:
         writer = BundleWriter(tmp_path / "bundle")
         for name in names:
-            writer.add(f"downloads/{name}/file", ROOT / "LICENSE")
-        writer.finish()
+            writer.add_cached_file(f"downloads/{name}/file", ROOT / "LICENSE")
+        writer.write_manifest_and_prune()
         return writer.changed
 
     assert [write("a", "b"), write("a", "b"), write("b")] == [True, False, True]
@@ -268,4 +268,4 @@ def test_an_update_removes_old_files_and_another_directory_is_rejected(tmp_path:
     with pytest.raises(ArtifactError, match="neither empty nor a bundle"):
         BundleWriter(tmp_path)
     with pytest.raises(ArtifactError, match=r"contains 3\.9-x86_64.*Choose from: 3\.11-x86_64"):
-        bundle_writer.platforms("bundle_host_platforms", ["3.9-x86_64"])
+        bundle_writer.parse_platforms("bundle_host_platforms", ["3.9-x86_64"])

@@ -14,8 +14,8 @@ import pytest
 from playing import ROOT, run
 from unreachable import failing_ssh
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import seal
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout import verified_recipe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import write_cache_record
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout import verified_cache_key_prefix
 
 LAB: dict[str, dict[str, Any]] = {
     "zookeeper": {"a": {}, "b": {}, "c": {}},
@@ -262,7 +262,7 @@ def test_a_cached_verified_version_needs_no_checksum(tmp_path: Path, wish: dict[
     assert code != 0 and "No checksum is known for this version" in output
     package = tmp_path / "spark-4.2.1.tar"
     package.write_bytes(b"x")
-    seal(package, hashlib.sha256(b"x").hexdigest(), {"recipe": f"{verified_recipe('4.2.1')}0"})
+    write_cache_record(package, hashlib.sha256(b"x").hexdigest(), {"recipe": f"{verified_cache_key_prefix('4.2.1')}0"})
     code, output = play(tmp_path, LAB, NOWHERE, playbook=tmp_path / "judge.yml", everyone=everyone)
     assert code == 0, output
 

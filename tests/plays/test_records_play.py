@@ -58,7 +58,7 @@ def deploy(tmp_path):
 
 
 def read_records(directory):
-    return {host: record_file.read(directory / host) for host in HOSTS}
+    return {host: record_file.read_record(directory / host) for host in HOSTS}
 
 
 @pytest.mark.gate
@@ -72,12 +72,12 @@ def test_an_excluded_host_misses_a_change(tmp_path, deploy):
     output = deploy("-e", "spark_log_level=debug", "--limit", "!m", "--tags", "spark_configure")
     assert "--limit excludes m. An excluded host needs another run" in output
     deployed = read_records(tmp_path)
-    newest = records.newest_change(deployed.values())
-    assert [host for host in HOSTS if records.has_missed(host, deployed[host]["record"], newest)] == ["m"]
+    newest = records.newest_change_record(deployed.values())
+    assert [host for host in HOSTS if records.has_missed_change(host, deployed[host]["record"], newest)] == ["m"]
 
 
 def test_an_older_checkout_needs_the_variable(tmp_path, deploy):
-    record_file.write(records.Record(release="99.0.0", settings="", change=1, expected={}), private=False, root=tmp_path / "m")
+    record_file.write_record(records.Record(release="99.0.0", settings="", change=1, expected={}), private=False, root=tmp_path / "m")
     assert "The hosts have spark-ha 99.0.0" in deploy("--limit", "w", "--tags", "sparkd_install", succeeds=False)
     deploy("-e", "preflight_allow_downgrade=true")
     assert read_records(tmp_path)["m"]["release"] == __version__

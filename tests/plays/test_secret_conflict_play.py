@@ -54,7 +54,7 @@ def play(root, *arguments):
 
 @pytest.fixture
 def hosts(tmp_path):
-    ca = authority.generate("current", datetime.now(UTC)).pem
+    ca = authority.generate_ca("current", datetime.now(UTC)).pem_text
     files = {"cluster.secret": "c" * 44, "rest.key": "r" * 44, "zookeeper.secret": "z" * 44, "spark.secret": "s" * 44}
     files |= {"web.pem": ca, "zookeeper.pem": ca}
     for host in MASTERS:
@@ -79,6 +79,6 @@ def test_different_keys_stop_the_run_until_the_remedy_is_applied(hosts):
 
 @pytest.mark.gate
 def test_different_cas_stop_the_run(hosts):
-    (hosts / "a/web.pem").write_text(authority.generate("other", datetime.now(UTC)).pem)
+    (hosts / "a/web.pem").write_text(authority.generate_ca("other", datetime.now(UTC)).pem_text)
     output = play(hosts)
     assert "The web CA on a differs from the CA on b" in output and "the first change" not in output, output

@@ -25,8 +25,8 @@ class ClusterOnHosts(LocalCluster):
     def secret_of(self, name):
         return self.directory / "hosts" / name / "secrets/cluster.secret"
 
-    def _conf(self, name, own):
-        return super()._conf(name, {**own, "spark.sparkd.secretFile": str(self.secret_of(name))})
+    def _write_daemon_config(self, name, own):
+        return super()._write_daemon_config(name, {**own, "spark.sparkd.secretFile": str(self.secret_of(name))})
 
     def play(self, *arguments, entry_points=("secrets", "rotate")):
         everyone = {

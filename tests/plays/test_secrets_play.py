@@ -242,7 +242,7 @@ def test_a_switch_validates_the_accounts_before_it_stops_the_cluster(tmp_path: P
 @pytest.mark.parametrize("secure", [True, False])
 def test_a_backup_installs_its_revocations_with_its_key(tmp_path: Path, secure: bool) -> None:
     revoked = Revocation("subject", "{{ 1 / 0 }}", 5)  # Users' text must not be evaluated.
-    raws = {("meta", revoked.id): records.encode("meta", revoked.id, 1, encode(revoked))}
+    raws = {("meta", revoked.record_id): records.encode("meta", revoked.record_id, 1, encode(revoked))}
     exported = backup.encode(backup.Backup("a" * 32, 1, 1, False, "ZOOKEEPER", raws)).decode()
     secrets = {"rest": "k" * 44, "logins": "olga"}
     (tmp_path / "open.json").write_text(backup_file.encode(backup_file.Backup("c", exported, secrets)))

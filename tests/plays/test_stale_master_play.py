@@ -12,9 +12,9 @@ from client_bundles import deploy
 from playing import ROOT, run
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_history import fingerprint
-from sparkd.config.values import token_key
+from sparkd.config.values import parse_token_key
 from sparkd.coordination import backup
-from sparkd.http.security.auth import verify
+from sparkd.http.security.auth import verify_token
 
 OLD_KEY, NEW_KEY = "o" * 44, "n" * 44
 
@@ -50,7 +50,7 @@ def play(root: Path, playbook: str) -> None:
 @pytest.mark.parametrize(("playbook", "token"), [("client.yml", "token"), ("monitoring.yml", "secure-spark/token")])
 def test_the_new_key_signs_the_token(tmp_path: Path, playbook: str, token: str) -> None:
     play(tmp_path, playbook)
-    verify((tmp_path / "out" / token).read_text().strip(), token_key(NEW_KEY), time.time())
+    verify_token((tmp_path / "out" / token).read_text().strip(), parse_token_key(NEW_KEY), time.time())
 
 
 def test_a_backup_has_the_new_key(tmp_path: Path) -> None:

@@ -15,9 +15,9 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 
-from sparkd.config.files import secret
+from sparkd.config.files import read_secret
 from sparkd.config.named_urls import read_named_urls
-from sparkd.config.values import token_key
+from sparkd.config.values import parse_token_key
 from sparkd.coordination import backup_directory
 from sparkd.coordination.counter import Counter
 from sparkd.http.security import auth
@@ -128,12 +128,12 @@ def test_the_timers_of_a_secure_master_are_installed_once_and_removed(master: Ma
 
     master.write("viewer.token", "the token after a rotation")
     master.execute("spark-heartbeat.service", "ExecStartPre")
-    assert secret(master.root / "run/token") == b"the token after a rotation"
-    assert secret(master.root / "run/url") == URL.encode()
+    assert read_secret(master.root / "run/token") == b"the token after a rotation"
+    assert read_secret(master.root / "run/url") == URL.encode()
 
     store = Counter(master.root / "store")
-    store.prepare()
-    cluster_id = store.advance().cluster_id
+    store.create_directory()
+    cluster_id = store.increment_epoch().cluster_id
     master.execute("spark-backup.service", "ExecStart")
     (backup,) = backup_directory.list_files(Path(master.environment("../master.service")[backup_directory.ENVIRONMENT_VARIABLE]))
     assert backup.cluster_id == cluster_id
@@ -153,8 +153,8 @@ def test_the_check_of_an_open_cluster_gets_a_viewers_token(master: Master) -> No
     master.deploy({"monitoring_heartbeat_url": URL, "spark_backup_timer": "true", "certificates_renew_days": 7})
     master.write("rest.key", KEY)
     master.execute("spark-heartbeat.service", "ExecStartPre")
-    token = secret(Path(master.environment("spark-heartbeat.service")["SPARKD_TOKEN_FILE"]))
-    assert auth.read_token(token.decode(), token_key(KEY)).identity.role == "viewer"
+    token = read_secret(Path(master.environment("spark-heartbeat.service")["SPARKD_TOKEN_FILE"]))
+    assert auth.verify_and_decode_token(token.decode(), parse_token_key(KEY)).identity.role == "viewer"
     (command,) = master.settings("spark-heartbeat.service", "ExecStart")
     assert command[1:] == ["check", "--heartbeat-url-file", f"{master.root}/run/url", "--expiry-warning", "7d"]
 

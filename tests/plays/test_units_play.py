@@ -19,7 +19,7 @@ from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from preflight_samples import sample_facts
 
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
 from latchkeeper import __main__ as latchkeeper
 from sparkd import cli, fence
@@ -54,8 +54,8 @@ VARIABLES = {
     "spark_environment_lines": ["export A={{ spark_python }}", "export SPARK_WORKER_DIR=/usr/local/work"],
     "spark_defaults": {"spark.pyspark.python": "{{ spark_python }}"},
 }
-SECRETS = sparkd_secure_set(
-    sparkd_secret_set([], {}, [], 0, 0), [], {}, [], {"ada": {"role": "submitter"}}, {"shared": True, "connect": True}
+SECRETS = add_secure_cluster_secrets(
+    build_base_secret_set([], {}, [], 0, 0), [], {}, [], {"ada": {"role": "submitter"}}, {"shared": True, "connect": True}
 )
 
 
@@ -359,7 +359,7 @@ def test_an_apache_master_hands_over_and_is_fenced_by_the_latchkeeper(rendered, 
     host, calls = rendered["apache"], Mock()
     assert [name for name in rendered if rendered[name]["needs_latchkeeper"]] == ["apache"]
     master, keeper = host["master"], host["latchkeeper"]
-    monkeypatch.setattr(latchkeeper.stop, "stop", calls.stop)
+    monkeypatch.setattr(latchkeeper.stop, "stop_master", calls.stop)
     monkeypatch.setattr(latchkeeper, "run_fence", calls.fence)
     pid = 2**23  # No process can have this id.
     for name in ("ExecStop", "ExecStopPost"):

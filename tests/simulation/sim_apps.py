@@ -40,13 +40,13 @@ class SimPeer:
         self.host = address.host
 
     @property
-    def closing(self) -> bool:
+    def is_closing(self) -> bool:
         return self.end.closed or self.end.lost
 
     def send(self, endpoint: str, message: object) -> bool:
         """Send a message, and check that the master sends commands only with a valid lease. A closed connection sends nothing."""
         sim = self.node.sim
-        if not self.closing and self.node.reported_status() is not MasterStatus.ALIVE:
+        if not self.is_closing and self.node.reported_status() is not MasterStatus.ALIVE:
             sim.runtime.fail(f"{self.node.name} sent {message} while its status is {self.node.reported_status()}")
         sim.counts[f"notified_{type(message).__name__}"] += 1
         return self.end.send(message)  # type: ignore[arg-type]
@@ -63,19 +63,19 @@ class SimGateway:
         self.lines = self
         self.applications = Applications(port, self)  # type: ignore[arg-type]
 
-    def ref(self, name: str) -> Ref:
+    def endpoint_ref(self, name: str) -> Ref:
         return Ref(name, Address(self.node.name, 7077))
 
-    def named(self, _: str) -> None:
+    def find_version_by_name(self, _: str) -> None:
         return None
 
-    def is_open(self, _: object) -> bool:
+    def needs_version_probe(self, _: object) -> bool:
         return False
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+    def spawn_task(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         return asyncio.get_running_loop().create_task(work)
 
-    async def dial(self, address: Address, _: object, timeout_s: float, user: None = None) -> SimPeer:
+    async def connect_to_peer(self, address: Address, _: object, timeout_s: float, user: None = None) -> SimPeer:
         """Connect to a driver, even if it was not configured with this master. Raises OSError, TimeoutError."""
         sim = self.node.sim
         await asyncio.sleep(1e-3 + sim.runtime.lag(0.03))
@@ -91,21 +91,21 @@ class SimGateway:
 
     def serve(self, peer: SimPeer) -> None:
         """Process a driver's messages in order. Replies may be sent later."""
-        self.spawn(self._served(peer))
+        self.spawn_task(self._served(peer))
 
     async def _served(self, peer: SimPeer) -> None:
         try:
             while True:
                 number, message = await peer.end.receive()  # type: ignore[misc]
                 if number:
-                    self.spawn(self._asked(peer, number, message))
+                    self.spawn_task(self._asked(peer, number, message))
                 else:
                     await self._received(peer, message)
         except ConnectionLost:
             pass
         finally:
             peer.end.close()
-            self.applications.lost(peer)  # type: ignore[arg-type]
+            self.applications.handle_disconnect(peer)  # type: ignore[arg-type]
 
     async def _received(self, peer: Any, message: object) -> None:
         match message:
@@ -114,29 +114,29 @@ class SimGateway:
             case m.UnregisterApplication():
                 self.applications.unregister(peer, message)
             case m.MasterChangeAcknowledged():
-                self.applications.acknowledged(peer, message)
+                self.applications.handle_master_change_ack(peer, message)
 
     async def _asked(self, peer: SimPeer, number: int, message: object) -> None:
         ask = self.applications.request_executors if isinstance(message, m.RequestExecutors) else self.applications.kill_executors
         peer.end.send((number, await ask(peer, message)))  # type: ignore[arg-type]
 
-    def notify(self, effect: NotifyApplication) -> None:
-        self.applications.notify(effect)
+    def notify_application(self, effect: NotifyApplication) -> None:
+        self.applications.notify_driver(effect)
 
-    def command(self, effect: Effect) -> bool:
+    def send_worker_command(self, effect: Effect) -> bool:
         return False
 
-    def leading(self) -> None:
-        self.applications.leading()
+    def handle_leadership_gained(self) -> None:
+        self.applications.handle_leadership_gained()
 
-    def deposed(self) -> None:
-        self.applications.deposed()
+    def handle_leadership_lost(self) -> None:
+        self.applications.handle_leadership_lost()
 
-    def figures(self) -> dict[str, float]:
+    def collect_metrics(self) -> dict[str, float]:
         return {}
 
     async def close(self) -> None:
-        self.applications.deposed()
+        self.applications.handle_leadership_lost()
 
 
 class App:
@@ -271,7 +271,7 @@ def executors_order(order: Callable[[Preparer, ActiveProcess], Any]) -> Callable
         if process.application is None:
             found: ShimSpec = await order(preparer, process)
             return found
-        directory = preparer.layout.process(process.ref.owner, process.ref.number)
+        directory = preparer.layout.process_work_dir(process.ref.owner, process.ref.number)
         directory.mkdir(parents=True, exist_ok=True)
         return ShimSpec(("job", "100000", "1"), {}, directory, 1, 1, 1.0)
 

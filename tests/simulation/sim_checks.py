@@ -24,7 +24,7 @@ UNSAID = {"state": "SUBMITTED", "attempt": 1, "request_id": "", "worker_id": "",
 
 
 def final(state: str) -> bool:
-    return DriverState(state).final
+    return DriverState(state).is_final
 
 
 @dataclass
@@ -67,7 +67,7 @@ class Checks:
         self.sim.began = self.began
         self.sim.ordered_to_end = self.ordered_to_end
         self.sim.disconnected = self.disconnected
-        real, checks = Worker._command, self
+        real, checks = Worker._execute_leader_command, self
 
         async def command(worker: Worker, link: Any, message: Any) -> None:
             checks.command(worker, message)
@@ -106,7 +106,7 @@ class Checks:
                 fail(f"launched before it was stored: {message.ref}, {record}")
         elif isinstance(message, msg.Ack | msg.Accepted):
             upto = message.seq if isinstance(message, msg.Ack) else message.acknowledged
-            for entry in worker._journal.unacknowledged():
+            for entry in worker._journal.unacknowledged_reports():
                 record = self.drivers.get(entry.ref.owner)
                 if entry.seq > upto or record is None or not final(entry.state.replace("RELAUNCHING", "FAILED")):
                     continue
@@ -172,7 +172,7 @@ class Checks:
             runtime.note(f"stored {app_id} {name} {old['state'] if old else ''} -> {new['state']} {new.get('message', '')}")
         if sum(one["description"]["name"] == name for one in self.apps.values()) > 1:
             runtime.fail(f"{name} was registered twice")
-        if old is not None and ApplicationState(old["state"]).final and (old["state"], old["number"]) != (new["state"], new["number"]):
+        if old is not None and ApplicationState(old["state"]).is_final and (old["state"], old["number"]) != (new["state"], new["number"]):
             runtime.fail(f"changed after reaching a terminal state: {old} -> {new}")
         app = next(app for app in self.sim.apps if app.name == name)
         if new["state"] == "FINISHED" and not app.over:
@@ -281,7 +281,7 @@ class Checks:
         """Check whether all requests have been answered and all work has finished."""
         if any(app.process is None or not app.process.dead for app in self.sim.apps):
             return False
-        if not all(ApplicationState(record["state"]).final for record in self.apps.values()):
+        if not all(ApplicationState(record["state"]).is_final for record in self.apps.values()):
             return False
         if any(map(self._awaits_confirmation, self.drivers.values())):
             return False

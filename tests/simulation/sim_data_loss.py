@@ -69,13 +69,13 @@ class Master:
 
     def kill(self) -> None:
         if self.process is not None:
-            self.process.inside(self.engine._zk().client.kill)
+            self.process.inside(self.engine._require_zookeeper_client().client.kill)
             self.process.kill()
             self.process = None
 
     def disconnect(self, seconds: float) -> None:
         if self.process is not None:
-            self.process.inside(lambda: self.engine._zk().client.drop(seconds))
+            self.process.inside(lambda: self.engine._require_zookeeper_client().client.drop_server_connection(seconds))
 
     def prefetch(self) -> None:
         if self.process is not None:
@@ -153,7 +153,7 @@ class Scenario(logging.Handler):
             if name.startswith("sparkd.coordination.") and hasattr(module, "now"):
                 monkeypatch.setattr(module, "now", lambda: Now(int(self.runtime.time * 1000), self.runtime.time))
         monkeypatch.setattr(os, "fsync", lambda _: None)
-        monkeypatch.setattr("sparkd.coordination.zookeeper.engine._listens", lambda *_: asyncio.sleep(0, True))
+        monkeypatch.setattr("sparkd.coordination.zookeeper.engine._accepts_tcp_connections", lambda *_: asyncio.sleep(0, True))
         self.masters = [Master(self, name) for name in "abc"]
         self.numbers = itertools.count()
         self.acknowledged: set[str] = set()

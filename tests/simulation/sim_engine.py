@@ -50,13 +50,13 @@ class SimEngine(MemoryEngine):
 
     async def _reach(self, term: Term, ignore_lease: bool = False) -> None:
         while True:
-            self._check(term, ignore_lease)
+            self._require_active_term(term, ignore_lease)
             if self.reachable:
                 return
             await asyncio.sleep(0.05)
 
     async def load(self) -> Loaded:
-        term = self._leading()
+        term = self._require_leadership()
         await self._reach(term)
         await asyncio.sleep(self.runtime.lag(0.05))
         await self._reach(term)
@@ -67,8 +67,8 @@ class SimEngine(MemoryEngine):
         return await super().load()
 
     async def commit(self, batch: Sequence[Write], request_id: str) -> None:
-        term = self._leading()
-        puts = self._known.encode(batch)
+        term = self._require_leadership()
+        puts = self._known.encode_writes(batch)
         while True:
             await self._reach(term)
             sent = self.clock()
@@ -77,14 +77,14 @@ class SimEngine(MemoryEngine):
                 self.version += 1
             elif response == "no latch":
                 self._latch = None
-                self._depose("the latch was deleted")
+                self._end_leadership("the latch was deleted")
                 raise NotLeader("the latch was deleted")
             elif response.startswith("refused"):
                 raise StoreUnavailable(response)
             elif not await self._look_up(term, request_id):
                 continue
-            self._extend_lease(sent, lease.length(self.there.session_s))
-            self._known.stored(puts)
+            self._extend_lease(sent, lease.lease_length_s(self.there.session_s))
+            self._known.record_committed_writes(puts)
             return
 
     async def _ask(self, term: Term, puts: Sequence[Put], request_id: str) -> str:
@@ -110,7 +110,7 @@ class SimEngine(MemoryEngine):
             await asyncio.wait([answer, over], timeout=0.25 * self.there.session_s, return_when=asyncio.FIRST_COMPLETED)
         finally:
             over.cancel()
-        self._check(term, ignore_lease=True)
+        self._require_active_term(term, ignore_lease=True)
         if answer.done():
             return str(answer.result())
         answer.cancel()
@@ -129,7 +129,7 @@ class SimEngine(MemoryEngine):
         if there.refuse:
             return f"refused: {there.refuse}"
         for put in puts:
-            key = (put.key[0], records.node_name(put.key[1]))
+            key = (put.key[0], records.record_id_to_node_name(put.key[1]))
             if put.raw is None:
                 there.records.pop(key, None)
             else:
@@ -150,6 +150,6 @@ class SimEngine(MemoryEngine):
     async def step_down(self) -> None:
         """Step down after earlier requests have been delivered."""
         self._stepped_down = True
-        self._depose("stepping down")
+        self._end_leadership("stepping down")
         await asyncio.sleep(self.runtime.lag(0.03))
         await super().step_down()

@@ -236,15 +236,15 @@ class End:
         self._last = 0.0
         process.ends.append(self)
 
-    def watch_silence(self, silence_s: float) -> None:
+    def set_silence_timeout(self, silence_s: float) -> None:
         self.silence_s = silence_s
 
-    def idle_s(self) -> float:
+    def peer_idle_s(self) -> float:
         runtime = self.process.runtime
         since, until = runtime.apart.get(frozenset((self.process.name, self.far.name)), (0.0, 0.0))
         return runtime.time - since if runtime.time < until else 0.0
 
-    def give_up(self) -> None:
+    def abort_as_unreachable(self) -> None:
         self.silent = True
         self.close()
 
@@ -292,7 +292,7 @@ class End:
         return self._in.popleft()
 
     @property
-    def closing(self) -> bool:
+    def is_closing(self) -> bool:
         return self.closed
 
     def close(self) -> None:

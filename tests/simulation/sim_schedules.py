@@ -33,7 +33,7 @@ class Schedules(Scenario):
     def run(self):
         self.sim.has_schedules = True
         self.paused = set()
-        describe_run = rules.describe_run
+        describe_run = rules.build_run_description
 
         def named_run(schedule, description, run, context):
             name = f"{schedule.name} at {run.scheduled_s}"
@@ -41,8 +41,11 @@ class Schedules(Scenario):
             return replace(describe_run(schedule, description, run, context), name=name)
 
         with ExitStack() as stack:
-            stack.enter_context(mock.patch.object(rules, "describe_run", named_run))
-            clocks = {"wall_ms": lambda: START_MS + int(SPEED * 1000 * self.runtime.time), "boot_s": lambda: self.runtime.time}
+            stack.enter_context(mock.patch.object(rules, "build_run_description", named_run))
+            clocks = {
+                "unix_time_ms": lambda: START_MS + int(SPEED * 1000 * self.runtime.time),
+                "seconds_since_boot": lambda: self.runtime.time,
+            }
             stack.enter_context(mock.patch.multiple(schedule_runner, CHECK_S=0.25, RETRY_S=1.0, **clocks))
             stack.enter_context(mock.patch.object(history, "RECENT_RESULTS", 10**6))
             return super().run()

@@ -76,11 +76,11 @@ class ServingTime:
                     self.check(application.id, state.policy.worker_timeout_s)
 
         observers = (
-            (recovery, "_workers", recovered),
+            (recovery, "_recover_workers", recovered),
             (workers, "_record_heartbeat", received),
             (workers, "_declare_dead", declared_dead),
-            (workers, "_lose_executors", lost_executors),
-            (applications, "unconfirmed", unconfirmed),
+            (workers, "_mark_executors_lost", lost_executors),
+            (applications, "finish_unconfirmed_applications", unconfirmed),
         )
         with ExitStack() as stack:
             for module, name, observer in observers:

@@ -33,7 +33,7 @@ class IsolatedLeader(Scenario):
         (old_leader,) = sim.alive()
         fault_time = runtime.time
         self._isolate(old_leader, sim.hosts[0], self.isolated_s)
-        with mock.patch.object(workers, "_lose_executors", wraps=workers._lose_executors) as lose_executors:
+        with mock.patch.object(workers, "_mark_executors_lost", wraps=workers._mark_executors_lost) as lose_executors:
             runtime.run(fault_time + 35)
 
         (leader,) = sim.alive()

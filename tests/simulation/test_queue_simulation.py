@@ -19,7 +19,7 @@ from sparkd.core.effects import EndProcess, LaunchDriver, LaunchExecutor, Notify
 from sparkd.core.entities import Application, Driver, Worker
 from sparkd.core.events import Event
 from sparkd.core.explain.waiting import QueueStatus
-from sparkd.core.scheduling.deadlock import executor_of
+from sparkd.core.scheduling.deadlock import first_executor_request
 from sparkd.core.scheduling.queues import Size
 from sparkd.core.values import Policy, ProcessRef, Queue
 
@@ -53,7 +53,7 @@ class Scenario(CoreHarness):
             self.add_worker(f"w{number}", cores, cores * self.chance.choice((512, 1024)))
 
     def statuses(self) -> dict[str, QueueStatus]:
-        return {status.queue.name: status for status in self.cluster.queues()}
+        return {status.queue.name: status for status in self.cluster.queue_statuses()}
 
     def handle(self, event: Event, stored: bool = True) -> Outcome:
         before = self.statuses()
@@ -64,17 +64,19 @@ class Scenario(CoreHarness):
         assert {user: len(ids) for user, ids in self.cluster._state.turns.queued.items()} == queued
         after = self.statuses()
         for name, status in after.items():
-            assert status.used.plus(status.preempted) == self.held_by(name)
+            assert status.used.add_size(status.preempted) == self.held_by(name)
             # A queue can be above its maximum after the cluster has shrunk, but must not grow then.
-            has, had = status.used.plus(status.preempted), before[name].used.plus(before[name].preempted)
-            grown = any(isinstance(one, LaunchDriver | LaunchExecutor) for one in outcome.effects) and not had.covers(has)
-            assert status.queue.maximum == 100 or status.maximum.covers(has) or not grown or isinstance(event, events.WorkerRegistered)
+            has, had = status.used.add_size(status.preempted), before[name].used.add_size(before[name].preempted)
+            grown = any(isinstance(one, LaunchDriver | LaunchExecutor) for one in outcome.effects) and not had.can_fit_size(has)
+            assert (
+                status.queue.maximum == 100 or status.maximum.can_fit_size(has) or not grown or isinstance(event, events.WorkerRegistered)
+            )
         for effect in outcome.effects:
             if isinstance(effect, NotifyApplication) and effect.state == "DECOMMISSIONED":
-                queue = after[self.cluster.queue_of(self.cluster.applications[effect.app_id])]
+                queue = after[self.cluster.effective_queue_name(self.cluster.applications[effect.app_id])]
                 assert queue.queue.preemptible and not effect.host
                 ref = ProcessRef("executor", effect.app_id, effect.executor_id)
-                assert ref in self.notified or not queue.guaranteed.covers(queue.used.plus(queue.preempted))
+                assert ref in self.notified or not queue.guaranteed.can_fit_size(queue.used.add_size(queue.preempted))
                 self.notified.setdefault(ref, self.time)
             elif isinstance(effect, EndProcess) and "preempted" in effect.why:
                 assert effect.ref.kind == "executor" and self.notified[effect.ref] < self.time
@@ -86,33 +88,35 @@ class Scenario(CoreHarness):
         return outcome
 
     def unreserved(self, worker: Worker) -> Size:
-        reserved = [one.size for one in self.cluster.reservations() if one.worker_id == worker.id]
+        reserved = [one.size for one in self.cluster.reservation_statuses() if one.worker_id == worker.id]
         return Size(worker.cores_free - sum(one.cores for one in reserved), worker.memory_free - sum(one.memory_mb for one in reserved))
 
     def promised(self, name: str) -> Size:
         """Return the size of the reservations that count toward a queue."""
-        own = [one for one in self.cluster.reservations() if one.queue == name]
+        own = [one for one in self.cluster.reservation_statuses() if one.queue == name]
         sizes = [one.size for one in own if one.purpose == "first executor" or one.secured]
         return Size(sum(one.cores for one in sizes), sum(one.memory_mb for one in sizes))
 
     def check_idle_capacity(self, statuses: dict[str, QueueStatus]) -> None:
         """Check that each reservation has a purpose, and that no eligible request fits in the capacity that is not reserved."""
         cluster = self.cluster
-        for one in cluster.reservations():
+        for one in cluster.reservation_statuses():
             self.happened[f"reserved: {one.purpose}"] += 1
             if one.purpose == "driver":
-                assert cluster.drivers[one.owner].state.queued and one.size == cluster.drivers[one.owner].shape
+                assert cluster.drivers[one.owner].state.is_queued and one.size == cluster.drivers[one.owner].cores_and_memory_mb
             elif one.purpose == "executor":
                 assert cluster.applications[one.owner] in cluster.waiting_applications()
                 assert cluster.applications[one.owner].description.profile.cores in (None, one.size.cores)
             elif one.purpose == "first executor":
                 assert one.owner in cluster.drivers or cluster.applications[one.owner] in cluster.waiting_applications()
         for entity, size in self.waiting():
-            status = statuses.get(cluster.queue_of(entity))
-            taken = status and status.used.plus(status.preempted).plus(self.promised(status.queue.name))
-            if status and status.queue.maximum < 100 and not status.maximum.covers(taken.plus(size)):
+            status = statuses.get(cluster.effective_queue_name(entity))
+            taken = status and status.used.add_size(status.preempted).add_size(self.promised(status.queue.name))
+            if status and status.queue.maximum < 100 and not status.maximum.can_fit_size(taken.add_size(size)):
                 continue
-            fitting = [worker.id for worker in cluster.workers.values() if worker.usable and self.unreserved(worker).covers(size)]
+            fitting = [
+                worker.id for worker in cluster.workers.values() if worker.is_schedulable and self.unreserved(worker).can_fit_size(size)
+            ]
             assert not fitting, f"{entity.id} waits although it fits on {fitting}"
 
     def held_by(self, name: str, worker: Worker | None = None) -> Size:
@@ -120,17 +124,19 @@ class Scenario(CoreHarness):
         cluster = self.cluster
         counted = {one.id for one in cluster.workers.values() if one.state != "DEAD"}
         sizes = [
-            one.shape for one in cluster.drivers.values() if one.worker_id in counted and cluster.queue_of(one) == name and worker is None
+            one.cores_and_memory_mb
+            for one in cluster.drivers.values()
+            if one.worker_id in counted and cluster.effective_queue_name(one) == name and worker is None
         ]
         for app in cluster.applications.values():
-            if cluster.queue_of(app) == name:
+            if cluster.effective_queue_name(app) == name:
                 sizes += [(one.cores, one.memory_mb) for one in app.executors.values() if worker is None or one.worker_id == worker.id]
         return Size(sum(size[0] for size in sizes), sum(size[1] for size in sizes))
 
     def step(self) -> None:
         chance, apps = self.chance, list(self.cluster.applications)
         worker = chance.choice(list(self.workers.values()))
-        preempting = any(status.preempted.cores for status in self.cluster.queues())
+        preempting = any(status.preempted.cores for status in self.cluster.queue_statuses())
         weights = {
             "app": 5,
             "driver": 2,
@@ -150,7 +156,7 @@ class Scenario(CoreHarness):
                 self.submit(a_driver(chance.choice((1, 2)), queue=chance.choice(self.names)))
             case "job":
                 starting = [one for one in self.cluster.drivers.values() if one.description.kind == "jvm" and one.state == "RUNNING"]
-                for driver in (one for one in starting if not self.cluster.applications_of(one.id)):
+                for driver in (one for one in starting if not self.cluster.applications_of_driver(one.id)):
                     self.register_app(an_app("job", chance.choice((None, 1, 1, 2)), 1024, max_cores=2, driver_id=driver.id))
                 self.submit(a_driver(kind="jvm", queue=chance.choice(self.names)))
             case "finish" if apps:
@@ -183,12 +189,12 @@ class Scenario(CoreHarness):
         """Let time pass until nothing is launched or preempted any more. Queues that preempt each other in turn never get there."""
         self.reconnect()
         for _ in range(15):
-            before = dict(self.cluster.counters)
+            before = dict(self.cluster.event_counters)
             for _ in range(5):
                 self.sync()
                 self.pass_time(2.5)
             self.sync()
-            if before == self.cluster.counters:
+            if before == self.cluster.event_counters:
                 return
         raise AssertionError("preemption does not stop")
 
@@ -200,10 +206,17 @@ class Scenario(CoreHarness):
         cluster = self.cluster
         running = [one for one in cluster.drivers.values() if one.worker_id]
         for driver in cluster.waiting_drivers():
-            name, spark = cluster.queue_of(driver), driver.description.kind == "jvm"
+            name, spark = cluster.effective_queue_name(driver), driver.description.kind == "jvm"
             preemptible = any(queue.preemptible and queue.name == name for queue in self.policy.queues)
-            if not any(cluster.queue_of(one) == name and (preemptible or (spark and one.description.kind == "jvm")) for one in running):
-                yield driver, Size(*driver.shape).plus(executor.size if (executor := executor_of(driver)) else Size())
+            if not any(
+                cluster.effective_queue_name(one) == name and (preemptible or (spark and one.description.kind == "jvm")) for one in running
+            ):
+                yield (
+                    driver,
+                    Size(*driver.cores_and_memory_mb).add_size(
+                        executor.cores_and_memory if (executor := first_executor_request(driver)) else Size()
+                    ),
+                )
         for app in cluster.waiting_applications():
             if not app.holds:
                 yield app, Size(app.description.profile.cores or 1, app.description.profile.memory_mb)
@@ -212,16 +225,16 @@ class Scenario(CoreHarness):
         statuses = self.statuses()
         assert not any(status.preempted.cores for status in statuses.values())
         for entity, size in self.waiting():
-            name = self.cluster.queue_of(entity)
-            entitled = statuses[name].guaranteed.covers(statuses[name].used.plus(self.promised(name)).plus(size))
+            name = self.cluster.effective_queue_name(entity)
+            entitled = statuses[name].guaranteed.can_fit_size(statuses[name].used.add_size(self.promised(name)).add_size(size))
             self.happened["waits within its guarantee"] += entitled
             for worker in self.cluster.workers.values():
                 free = self.unreserved(worker)
                 for other, lender in statuses.items():
                     if lender.queue.preemptible:
-                        excess = Size(*(max(0, amount) for amount in lender.used.minus(lender.guaranteed)))
-                        free = free.plus(Size(*map(min, excess, self.held_by(other, worker))))
-                assert not (entitled and free.covers(size)), f"{name} does not reach its guarantee"
+                        excess = Size(*(max(0, amount) for amount in lender.used.subtract_size(lender.guaranteed)))
+                        free = free.add_size(Size(*map(min, excess, self.held_by(other, worker))))
+                assert not (entitled and free.can_fit_size(size)), f"{name} does not reach its guarantee"
 
 
 @pytest.mark.parametrize("part", range(PARTS + 1))
@@ -259,14 +272,14 @@ def test_a_burst_of_cluster_mode_jobs_finishes(queues: bool, turns: bool) -> Non
             running = [driver for driver in harness.cluster.drivers.values() if driver.worker_id]
             ready = [driver for driver in running if driver.id not in apps or apps[driver.id].executors]
             if not ready:
-                before = dict(harness.cluster.counters)
+                before = dict(harness.cluster.event_counters)
                 harness.come_to_rest()
-                assert before != harness.cluster.counters, f"seed {seed}: deadlock"
+                assert before != harness.cluster.event_counters, f"seed {seed}: deadlock"
                 continue
             for driver in chance.sample(ready, chance.randint(1, len(ready))):
                 if driver.id in apps:
                     harness.handle(events.UnregisterApplication(apps[driver.id].id))
-                    harness.exit(harness.workers[driver.worker_id], driver.ref, 0)
+                    harness.exit(harness.workers[driver.worker_id], driver.process_ref, 0)
                 else:
                     app_id = harness.register_app(an_app("job", *sizes[driver.id], driver_id=driver.id))
                     apps[driver.id] = harness.cluster.applications[app_id]

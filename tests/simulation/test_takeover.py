@@ -6,7 +6,7 @@ import pytest
 from memory_zookeeper import MemoryZooKeeper
 from sim_data_loss import DRIVERS, Scenario
 
-PROBE = "sparkd.coordination.zookeeper.engine._listens"
+PROBE = "sparkd.coordination.zookeeper.engine._accepts_tcp_connections"
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ def test_leader_whose_port_is_open_resumes_after_its_lease_has_expired(scenario)
 @pytest.mark.parametrize("write", ["renewal", "commit"])
 def test_write_of_the_leader_during_the_probe_cancels_the_takeover(scenario, monkeypatch, write):
     async def probe(*_):
-        path = latch if write == "renewal" else leader.engine.place.commit
+        path = latch if write == "renewal" else leader.engine.place.commit_znode_path
         writes.append(scenario.zookeeper.set(path, scenario.zookeeper.nodes[path].data))
         return False
 

@@ -43,7 +43,7 @@ class Reference:
     def __init__(self, simulation: Simulation) -> None:
         self._simulation, self._workers = simulation, simulation.scenario.workers
         self._queues = {queue.name: queue for queue in simulation.scenario.queues or (Queue("default", 100),)}
-        self._total, self._free = reduce(Size.plus, self._workers), list(self._workers)
+        self._total, self._free = reduce(Size.add_size, self._workers), list(self._workers)
         self._used = dict.fromkeys(self._queues, ZERO)
         self._apps: dict[str, list[Application]] = {queue: [] for queue in self._queues}
         self._driver_cores: Counter[str] = Counter()
@@ -82,7 +82,7 @@ class Reference:
 
     def _charge(self, process: Process, sign: int) -> None:
         queue, (cores, memory_mb) = process.app.job.queue, process.size
-        self._used[queue] = self._used[queue].plus(Size(sign * cores, sign * memory_mb))
+        self._used[queue] = self._used[queue].add_size(Size(sign * cores, sign * memory_mb))
         if process.is_driver:
             self._driver_cores[queue] += sign * cores
         else:
@@ -97,7 +97,7 @@ class Reference:
     def _exit(self, process: Process) -> None:
         self._uncharge(process)
         if self._processes.pop(process.id, None):
-            self._free[process.worker] = self._free[process.worker].plus(process.size)
+            self._free[process.worker] = self._free[process.worker].add_size(process.size)
 
     def _kill(self, process: Process) -> None:
         if process.id in process.app.executors:
@@ -106,7 +106,7 @@ class Reference:
 
     def _level(self, queue: str, extra: Size = ZERO) -> float:
         """Return the queue's dominant share, including `extra`, relative to its guarantee."""
-        used = self._used[queue].plus(extra)
+        used = self._used[queue].add_size(extra)
         return max(used.cores / self._total.cores, used.memory_mb / self._total.memory_mb) * 100 / self._queues[queue].guarantee
 
     def _next_size(self, app: Application) -> Size:
@@ -130,7 +130,7 @@ class Reference:
     def _unreserved(self) -> list[Size]:
         free = list(self._free)
         for reservation in self._reservations:
-            free[reservation.worker] = free[reservation.worker].minus(reservation.size)
+            free[reservation.worker] = free[reservation.worker].subtract_size(reservation.size)
         return free
 
     def _launch(self, app: Application, worker: int) -> None:
@@ -139,7 +139,7 @@ class Reference:
             cores = min(self._unreserved()[worker].cores, app.job.max_cores - self._executor_cores[app])
             size = Size(max(cores, size.cores), size.memory_mb)
         process = Process(next(self._ids), app, worker, size, is_driver=not app.has_driver)
-        self._processes[process.id], self._free[worker] = process, self._free[worker].minus(size)
+        self._processes[process.id], self._free[worker] = process, self._free[worker].subtract_size(size)
         self._charge(process, 1)
         self._waiting_since_s.pop(app, None)
         if process.is_driver:
@@ -153,7 +153,7 @@ class Reference:
         for reservation in list(self._reservations):
             if self._missing(reservation.app) <= 0 or reservation.for_driver == reservation.app.has_driver:
                 self._reservations.remove(reservation)
-            elif self._free[reservation.worker].covers(reservation.size):
+            elif self._free[reservation.worker].can_fit_size(reservation.size):
                 self._reservations.remove(reservation)
                 self._launch(reservation.app, reservation.worker)
         queues, too_large = set(self._queues), set()
@@ -168,7 +168,7 @@ class Reference:
         """Launch the queue's first process that fits, and return whether there was one. `too_large` caches the sizes that fit no worker."""
         for app in self._waiting(queue):
             if (size := self._next_size(app)) not in too_large:
-                if fitting := [(free, worker) for worker, free in enumerate(self._unreserved()) if free.covers(size)]:
+                if fitting := [(free, worker) for worker, free in enumerate(self._unreserved()) if free.can_fit_size(size)]:
                     # Best fit would give an unsized executor the fewest cores for its memory.
                     self._launch(app, (max if app.has_driver and app.job.unsized else min)(fitting)[1])
                     return True
@@ -190,24 +190,27 @@ class Reference:
         """Reserve the worker on which the fewest cores must be preempted, and return whether that was possible."""
         queue, size = app.job.queue, self._next_size(app)
         reserved = (other.size for other in self._reservations if other.preempts and other.app.job.queue == queue)
-        if self._level(queue, reduce(Size.plus, reserved, size)) > 1 or not any(map(self._is_preemptible, self._queues)):
+        if self._level(queue, reduce(Size.add_size, reserved, size)) > 1 or not any(map(self._is_preemptible, self._queues)):
             return False
         free, released = self._unreserved(), [dict.fromkeys(self._queues, ZERO) for _ in self._workers]
         victims: list[list[Process]] = [[] for _ in self._workers]
         for process in self._processes.values():
             if not process.charged:
-                free[process.worker] = free[process.worker].plus(process.size)
+                free[process.worker] = free[process.worker].add_size(process.size)
         for process in reversed(self._processes.values()):
             worker, owner = process.worker, process.app.job.queue
-            if process.charged and not process.is_driver and not free[worker].covers(size):  # noqa: SIM102
+            if process.charged and not process.is_driver and not free[worker].can_fit_size(size):  # noqa: SIM102
                 if self._is_preemptible(owner, released[worker][owner]):
                     victims[worker].append(process)
-                    free[worker], released[worker][owner] = free[worker].plus(process.size), released[worker][owner].plus(process.size)
+                    free[worker], released[worker][owner] = (
+                        free[worker].add_size(process.size),
+                        released[worker][owner].add_size(process.size),
+                    )
 
         def cost(worker: int) -> tuple[int, int]:
             return sum(victim.size.cores for victim in victims[worker]), -min((victim.id for victim in victims[worker]), default=0)
 
-        chosen = min((worker for worker, capacity in enumerate(free) if capacity.covers(size)), key=cost, default=None)
+        chosen = min((worker for worker, capacity in enumerate(free) if capacity.can_fit_size(size)), key=cost, default=None)
         if chosen is None:
             return False
         self._reservations.append(Reservation(app, chosen, size, not app.has_driver, preempts=True))
@@ -218,7 +221,7 @@ class Reference:
         return True
 
     def _is_preemptible(self, queue: str, released: Size = ZERO) -> bool:
-        return self._queues[queue].preemptible and self._level(queue, ZERO.minus(released)) > 1
+        return self._queues[queue].preemptible and self._level(queue, ZERO.subtract_size(released)) > 1
 
     def _reserve_passively(self, app: Application) -> None:
         """For an application without executors, reserve the unreserved worker on which the request is closest to fitting."""
@@ -228,11 +231,13 @@ class Reference:
         size, free, without_drivers = self._next_size(app), self._unreserved(), list(self._workers)
         for process in self._processes.values():
             if process.is_driver:
-                without_drivers[process.worker] = without_drivers[process.worker].minus(process.size)
+                without_drivers[process.worker] = without_drivers[process.worker].subtract_size(process.size)
         reserved = {other.worker for other in self._reservations}
 
         def closeness(worker: int) -> tuple[float, Size]:
             return min(free[worker].cores / size.cores, free[worker].memory_mb / size.memory_mb), self._workers[worker]
 
-        if suitable := [worker for worker, capacity in enumerate(without_drivers) if worker not in reserved and capacity.covers(size)]:
+        if suitable := [
+            worker for worker, capacity in enumerate(without_drivers) if worker not in reserved and capacity.can_fit_size(size)
+        ]:
             self._reservations.append(Reservation(app, max(suitable, key=closeness), size, not app.has_driver, preempts=False))

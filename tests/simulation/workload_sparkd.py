@@ -23,7 +23,7 @@ from sparkd.core.values import (
 
 
 class Sparkd:
-    """The real core with default settings and simulated workers. `longest_event_s` is the CPU time of the longest `handle` call."""
+    """The real core with default settings and simulated workers. `longest_event_s` is the CPU time of the longest `handle_event` call."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.longest_event_s = 0.0
@@ -80,7 +80,7 @@ class Sparkd:
         """Apply an event, perform its effects and schedule the next Tick. The id of a new driver or application is stored in `new_ids`."""
         simulation = self._simulation
         now, began_s = Now(1_700_000_000_000 + int(simulation.now_s * 1000), simulation.now_s), time.thread_time()
-        outcome = self._cluster.handle(event, now)
+        outcome = self._cluster.handle_event(event, now)
         self.longest_event_s = max(self.longest_event_s, time.thread_time() - began_s)
         for effect in outcome.effects:
             match effect:

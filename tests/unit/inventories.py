@@ -85,5 +85,5 @@ def inventory(
 
 
 def one(found: list[preflight_model.Problem]) -> preflight_model.Problem:
-    assert len(found) == 1, preflight_model.report(found, [], "")
+    assert len(found) == 1, preflight_model.format_problems(found, [], "")
     return found[0]

@@ -8,7 +8,7 @@ from sparkd.processes.disk import trees
 
 def find(directory: Path, pattern: str = "*") -> list[Path]:
     """Return the paths below a directory whose last components match a pattern."""
-    return [path for path, _ in trees.entries(directory) if path != directory and path.match(pattern)]
+    return [path for path, _ in trees.walk_tree(directory) if path != directory and path.match(pattern)]
 
 
 def contents(directory: Path) -> dict[Path, bytes]:

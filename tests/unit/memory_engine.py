@@ -35,7 +35,7 @@ from sparkd.coordination.leadership import LeasedEngine, Term
 from sparkd.coordination.waiting import wait_until_set
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 
 @dataclass
@@ -49,7 +49,7 @@ class MemoryEnsemble:
     """The state that all engines of one cluster share."""
 
     session_s: float = 4.0
-    clock: Callable[[], float] = boot_s
+    clock: Callable[[], float] = seconds_since_boot
     mark: epochs.ClusterIdRecord = field(default_factory=epochs.new_cluster_record)
     zxid: int = 0
     latches: list[_Latch] = field(default_factory=list)
@@ -143,17 +143,17 @@ class MemoryEngine(LeasedEngine[Term]):
 
     async def load(self) -> Loaded:
         """Read all records, and quarantine unreadable records."""
-        number = self._leading().epoch.number
+        number = self._require_leadership().epoch.number
         found: list[records.Decoded] = []
         quarantined: list[SetAside] = []
         for (kind, name), raw in sorted(self.ensemble.records.items()):
             try:
-                found.append(self._parser.decode(raw, kind, name))
+                found.append(self._parser.decode_with_cache(raw, kind, name))
             except records.Unreadable as error:
-                where = quarantine.name(kind, name, number)
+                where = quarantine.quarantine_entry_name(kind, name, number)
                 self.ensemble.set_aside[where] = self.ensemble.records.pop((kind, name))
-                quarantined.append(SetAside(kind, records.id_of(name), str(error), f"memory/{where}"))
-        quarantined += quarantine.found(self.ensemble.set_aside, "memory", self.ensemble.set_aside, quarantined)
+                quarantined.append(SetAside(kind, records.node_name_to_record_id(name), str(error), f"memory/{where}"))
+        quarantined += quarantine.list_quarantined_records(self.ensemble.set_aside, "memory", self.ensemble.set_aside, quarantined)
         self._parser = records.Parser()
         found.sort(key=lambda record: (record.order, record.kind, record.id))
         self._known = RecordIndex(
@@ -167,47 +167,47 @@ class MemoryEngine(LeasedEngine[Term]):
             return ()
         for (kind, name), raw in self.ensemble.records.items():
             with contextlib.suppress(records.Unreadable):
-                self._parser.decode(raw, kind, name)
-        return self._parser.only(self.ensemble.records)
+                self._parser.decode_with_cache(raw, kind, name)
+        return self._parser.prune_and_list_records(self.ensemble.records)
 
     async def commit(self, batch: Sequence[Write], request_id: str) -> None:
         """Store a batch."""
-        term = self._leading()
-        puts = self._known.encode(batch)
+        term = self._require_leadership()
+        puts = self._known.encode_writes(batch)
         while True:
             await asyncio.sleep(0)  # Let other tasks run during the transaction.
             while self.cut or not self.ensemble.quorum:
-                self._check(term)
+                self._require_active_term(term)
                 await wait_until_set(term.over, self.ensemble.session_s * lease.RENEWAL_SHARE)
             loss = self.losses.pop(0) if self.losses else ""
             if loss == "request":
                 continue
             if self._term is term and self._latch not in self.ensemble.latches:
                 self.latch_lost()
-            self._check(term, ignore_lease=not term.suspended)
+            self._require_active_term(term, ignore_lease=not term.suspended)
             if self.ensemble.refuse:
                 raise StoreUnavailable(self.ensemble.refuse)
             if self.ensemble.commit[0] != request_id or loss != "looked up":
                 sent = self.clock()
                 for put in puts:
-                    key = (put.key[0], records.node_name(put.key[1]))
+                    key = (put.key[0], records.record_id_to_node_name(put.key[1]))
                     if put.raw is None:
                         self.ensemble.records.pop(key, None)
                     else:
                         self.ensemble.records[key] = put.raw
                 self.ensemble.commit = (request_id, term.epoch.number)
                 self.ensemble.next_zxid()
-                self._extend_lease(sent, lease.length(self.ensemble.session_s))
+                self._extend_lease(sent, lease.lease_length_s(self.ensemble.session_s))
             if loss == "reply":  # The next pass simulates the lookup that finds the transaction stored.
                 self.losses.insert(0, "looked up")
                 continue
-            self._known.stored(puts)
+            self._known.record_committed_writes(puts)
             return
 
     async def step_down(self) -> None:
         """Give up leadership and leave the election."""
         self._stepped_down = True
-        self._depose("stepping down")
+        self._end_leadership("stepping down")
         if self._latch is not None and not self.cut:
             self._latch = None
             self.ensemble.remove(self)
@@ -253,7 +253,7 @@ class MemoryEngine(LeasedEngine[Term]):
         """Handle the deletion of this engine's latch. A partitioned engine detects it when it reconnects."""
         if not self.cut:
             self._latch = None
-            self._depose("the latch was deleted")
+            self._end_leadership("the latch was deleted")
         self._wake.set()
 
     async def _run(self) -> None:
@@ -264,13 +264,13 @@ class MemoryEngine(LeasedEngine[Term]):
 
     def _step(self) -> None:
         """Check the election once, and renew, suspend, resume, rejoin or take leadership as needed."""
-        self._suspend_when_due()
+        self._suspend_if_lease_expired()
         if self.cut or not self.ensemble.quorum:
             return
         if self._lost_session or (self._latch is not None and self._latch not in self.ensemble.latches):
             why = "the session was lost" if self._lost_session else "the latch was deleted"
             self._lost_session, self._latch = False, None
-            self._depose(why)
+            self._end_leadership(why)
         if self._stepped_down:
             if self._latch is not None:
                 self._latch = None
@@ -280,11 +280,11 @@ class MemoryEngine(LeasedEngine[Term]):
             self._latch = _Latch(self.ensemble.next_zxid(), self)
             self.ensemble.latches.append(self._latch)
             self.ensemble.changed()
-        self._extend_lease(self.clock(), lease.length(self.ensemble.session_s))
+        self._extend_lease(self.clock(), lease.lease_length_s(self.ensemble.session_s))
         leader = self.ensemble.leader()
         if leader is self and self._term is None:
             mark = self.ensemble.mark
             epoch = Epoch(mark.cluster_id, mark.floor + self._latch.czxid)
             self.ensemble.commit = (self.ensemble.commit[0], epoch.number)
-            self._begin(Term(epoch), self.clock(), lease.length(self.ensemble.session_s))
-        self._led_by(leader._me if leader is not None else None)
+            self._begin_term(Term(epoch), self.clock(), lease.lease_length_s(self.ensemble.session_s))
+        self._report_leader_change(leader._me if leader is not None else None)

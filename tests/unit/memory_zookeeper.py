@@ -74,14 +74,14 @@ class MemoryZooKeeper:
 
         monkeypatch.setattr(bridge, "Client", lambda hosts, session_s, secret, tls: MemoryClient(self, session_s))
         monkeypatch.setattr(bridge.Bridge, "close", close)
-        monkeypatch.setattr(ensemble_probe, "newest", lambda *_: [self.zxid if self.running else "stopped"])
-        monkeypatch.setattr(ensemble_probe, "divided", lambda *_: "" if self.running else "stopped")
+        monkeypatch.setattr(ensemble_probe, "query_latest_zxids", lambda *_: [self.zxid if self.running else "stopped"])
+        monkeypatch.setattr(ensemble_probe, "check_single_ensemble", lambda *_: "" if self.running else "stopped")
 
     def stop(self) -> None:
         """Stop serving and drop all connections."""
         self.running = False
         for client in self.clients:
-            client.drop()
+            client.drop_server_connection()
 
     def start(self) -> None:
         """Elect a ZooKeeper leader, which increments the upper half of the zxid and restarts all session timeouts."""
@@ -233,10 +233,10 @@ class MemoryClient:
     """One session. The object stands in for kazoo_patches.Client and for its `kazoo` and `connection` attributes."""
 
     acl: Sequence[Any] = ()
-    server = "memory:2181"
+    current_server_address = "memory:2181"
 
     def __init__(self, zookeeper: MemoryZooKeeper, session_s: float) -> None:
-        self.zookeeper, self.session_s = zookeeper, session_s
+        self.zookeeper, self.session_timeout_s = zookeeper, session_s
         self.kazoo = self.connection = self
         self.connection_stopped = threading.Event()
         self.session_id = self.last_zxid = 0
@@ -261,7 +261,7 @@ class MemoryClient:
 
     def kill(self) -> None:
         """Disappear without closing the session."""
-        self.drop()
+        self.drop_server_connection()
         if self in self.zookeeper.clients:
             self.zookeeper.clients.remove(self)
 
@@ -277,12 +277,12 @@ class MemoryClient:
             if self.session_id:
                 self._listener("LOST")
             self.session_id = next(zookeeper.session_ids)
-            zookeeper.sessions[self.session_id] = self.session_s
+            zookeeper.sessions[self.session_id] = self.session_timeout_s
         zookeeper.connected(self.session_id)
         self.connected = True
         self._listener("CONNECTED")
 
-    def drop(self, reconnect_s: float = RECONNECT_S) -> bool:
+    def drop_server_connection(self, reconnect_s: float = RECONNECT_S) -> bool:
         """Break the connection. The oldest pending request is applied, but its response is lost."""
         if not self.connected:
             return False
@@ -299,10 +299,10 @@ class MemoryClient:
         self._loop.call_later(reconnect_s, self._connect)
         return True
 
-    async def is_serving(self, timeout_s: float) -> bool:
+    async def is_server_serving(self, timeout_s: float) -> bool:
         return self.connected
 
-    def avoid(self, host: str) -> bool:
+    def avoid_server_on_host(self, host: str) -> bool:
         return False
 
     def _send(self, operation: Callable[[], object]) -> _Result:
@@ -332,7 +332,7 @@ class MemoryClient:
         operation = getattr(self.zookeeper, name.removesuffix("_async"))
         return lambda *arguments, **named: self._send(partial(operation, *arguments, **named))
 
-    def read_async(self, paths: Sequence[str]) -> _Result:
+    def read_znodes_async(self, paths: Sequence[str]) -> _Result:
         return self._send(partial(self.zookeeper.multi_read, paths))
 
     def create_async(self, path: str, data: bytes, acl: object, ephemeral: bool, sequence: bool) -> _Result:

@@ -14,7 +14,7 @@ SECURE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": Tr
 
 
 def problems(hosts: dict[str, dict[str, Any]] | None = None, **variables: Any) -> list[Problem]:
-    return rules.check(inventory(everyone=SECURE | variables, hosts=hosts))
+    return rules.run_inventory_checks(inventory(everyone=SECURE | variables, hosts=hosts))
 
 
 HASH = bcrypt.hashpw(b"old", bcrypt.gensalt(4)).decode()

@@ -70,12 +70,12 @@ def start(program, **more):
     request = {"account": "admin", "cores": 1, "memory_mb": 64, "files": {}, "directory": "/", "environment": {}}
     with as_worker():
         link = LauncherLink(SOCKET)
-        link.start(request | more | {"argv": ["/usr/bin/python3", "-c", program]}, [os.pipe()[1]] * 2)
+        link.request_launch(request | more | {"argv": ["/usr/bin/python3", "-c", program]}, [os.pipe()[1]] * 2)
     return link
 
 
 def expect(link, code, oom=""):
-    while link.receive():
+    while link.receive_responses():
         pass
     assert (link.state.get("code"), link.state.get("oom")) == (code, oom), link.state
 
@@ -95,14 +95,14 @@ def check_umask_and_ulimit():
 def check_temporary_directory():
     with as_worker():
         disk = Path(tempfile.mkdtemp(dir="/home/admin"))
-        path = temporary.make(
+        path = temporary.create_tmp_dir(
             disk, SimpleNamespace(launcher=SOCKET, tmp_dir="", environment={"SPARK_LOCAL_DIRS": str(disk)}, environment_is_whole=True), None
         )
     program = "import os, tempfile; fd = tempfile.mkstemp()[0]; [(os.write(fd, bytes(4 << 20)), os.fsync(fd)) for _ in range(25)]; "
     expect(start(program + TOO_LARGE, environment={"TMPDIR": str(path)}), -9, "limit")
     assert [file.stat().st_size for file in disk.glob("*/*")] == [100 << 20]
     with as_worker():
-        temporary.remove(disk, SOCKET)
+        temporary.remove_tmp_dir(disk, SOCKET)
     assert not path.exists()
     print("Temporary files do not count as memory, and are removed after a kill for memory.")
 
@@ -111,7 +111,7 @@ def check_thread_limit():
     link = start(WAIT)
     most = int(Path(link.state["cgroup"]).with_name("pids.max").read_text())
     assert 2000 < most <= int(Path("/proc/sys/kernel/threads-max").read_text()) // 4, most
-    link.signal(signal.SIGTERM)
+    link.send_signal(signal.SIGTERM)
     expect(link, -15)
     print(f"A job can have {most} threads.")
 
@@ -125,7 +125,7 @@ def check_turning_limits_off():
     (UNITS / "spark-launcher.socket").unlink()
     systemctl("daemon-reload")
     time.sleep(5)
-    link.signal(signal.SIGTERM)
+    link.send_signal(signal.SIGTERM)
     expect(link, -15)
     print("Turning limits off kills no job.")
 

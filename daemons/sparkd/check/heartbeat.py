@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from ..config.files import FileProblem, private_text
+from ..config.files import FileProblem, read_private_text
 from ..shared.health import Problem, is_heartbeat_url
-from ..util.background import in_background
+from ..util.background import run_in_daemon_thread
 from ..util.secret_urls import build_request, describe_error
 from ..util.tls import client_context
 
@@ -27,7 +27,7 @@ BODY_BYTES = 64
 
 def read_url(path: Path) -> str:
     """Return the URL in a file. Raises FileProblem if other users can read the file, or if its content is not a URL."""
-    url = private_text(path).strip()
+    url = read_private_text(path).strip()
     if not is_heartbeat_url(url):
         raise FileProblem(f"{path} must contain one http:// or https:// URL; percent-encode spaces and non-ASCII characters")
     return url
@@ -43,7 +43,7 @@ def send_schedule_heartbeats(urls: Mapping[str, str]) -> list[Problem]:
 def send_heartbeat(url: str, source: str = "the URL in the file of --heartbeat-url-file") -> list[Problem]:
     """Send a GET request within TIMEOUT_S. Return a problem if it fails or is not counted. `source` names the URL in that problem."""
     try:
-        body = in_background(lambda: _request_url(url)).result(TIMEOUT_S)
+        body = run_in_daemon_thread(lambda: _request_url(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
         fix = f"check {source}, and that this host can reach the URL"
         return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error(error, TIMEOUT_S)}", fix)]

@@ -21,7 +21,7 @@ Address = tuple[str, int]
 _plain_until: dict[Address, float] = {}
 
 
-def routed(connection: http.client.HTTPConnection, via: Address | None) -> http.client.HTTPConnection:
+def route_connection_via(connection: http.client.HTTPConnection, via: Address | None) -> http.client.HTTPConnection:
     """Make a connection open its socket to `via`. The Host header and the certificate check still use the master's name."""
     if via:
         connection._create_connection = lambda _, *options: socket.create_connection(via, *options)  # type: ignore[attr-defined]
@@ -53,7 +53,7 @@ class TlsConnections:
         self._idle: dict[Address, list[tuple[http.client.HTTPConnection, float]]] = {}
         self._lock = threading.Lock()
 
-    def take(self, address: Address, connect_timeout_s: float) -> http.client.HTTPConnection:
+    def acquire_connection(self, address: Address, connect_timeout_s: float) -> http.client.HTTPConnection:
         """Return an idle connection that is still open, or else a new connection that is not connected yet."""
         with self._lock:
             idle = self._idle.get(address, [])
@@ -66,7 +66,7 @@ class TlsConnections:
                 connection.close()
         return http.client.HTTPSConnection(*address, timeout=connect_timeout_s, context=self.context)
 
-    def release(self, address: Address, connection: http.client.HTTPConnection) -> None:
+    def release_connection(self, address: Address, connection: http.client.HTTPConnection) -> None:
         """Keep an open connection whose response was read completely."""
         with self._lock:
             self._idle.setdefault(address, []).append((connection, time.monotonic()))
@@ -79,7 +79,7 @@ class TlsConnections:
                     connection.close()
 
 
-def tls_advice(error: BaseException) -> str:
+def tls_error_advice(error: BaseException) -> str:
     """Return a message for a TLS error that a retry cannot fix, or "" for any other error."""
     if isinstance(error, ssl.SSLCertVerificationError):
         if "mismatch" in error.verify_message:

@@ -46,9 +46,9 @@ def warn_about_certificates(connection: ssl.SSLSocket | ssl.SSLObject, host: str
     # The CAs come first, because a renewal cannot extend a certificate beyond its CA.
     for issuer in _trusted_issuers(certificate, connection.context):
         advice = "Ask the cluster's operator to replace the CA, and for a new client bundle."
-        _warn_once(topic, f"the CA certificate that verifies the master {host}", _lifetime(issuer), advice)
+        _warn_once(topic, f"the CA certificate that verifies the master {host}", _certificate_lifetime(issuer), advice)
     advice = "Ask the cluster's operator to renew the certificates (site.yml)."
-    _warn_once(topic, f"the certificate of the master {host}", _lifetime(certificate), advice)
+    _warn_once(topic, f"the certificate of the master {host}", _certificate_lifetime(certificate), advice)
 
 
 def _trusted_issuers(certificate: Certificate, context: ssl.SSLContext) -> list[Certificate]:
@@ -66,16 +66,16 @@ def _trusted_issuers(certificate: Certificate, context: ssl.SSLContext) -> list[
 @functools.lru_cache(maxsize=1)
 def _authorities_by_subject(context: ssl.SSLContext) -> Mapping[object, Certificate]:
     """Return the context's CAs. If a CA has several certificates, the result has the certificate that expires last."""
-    by_expiry = sorted(context.get_ca_certs(), key=lambda authority: _lifetime(authority).end_s)
+    by_expiry = sorted(context.get_ca_certs(), key=lambda authority: _certificate_lifetime(authority).end_s)
     return {authority["subject"]: authority for authority in by_expiry}
 
 
-def _lifetime(certificate: Certificate) -> Lifetime:
+def _certificate_lifetime(certificate: Certificate) -> Lifetime:
     return Lifetime(ssl.cert_time_to_seconds(certificate["notBefore"]), ssl.cert_time_to_seconds(certificate["notAfter"]))
 
 
 def _warn_once(topic: object, credential: str, lifetime: Lifetime, advice: str) -> None:
-    if topic in _warned or not lifetime.is_long or not lifetime.ends_soon(time.time()):
+    if topic in _warned or not lifetime.is_long_lived or not lifetime.expires_soon(time.time()):
         return
     _warned.add(topic)
     expiry = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(lifetime.end_s))

@@ -39,41 +39,43 @@ class JobVersions:
         self._spark = spark
         self._interpreter = interpreter
         if spark:
-            self._offer = self._read_offer()
+            self._offer = self._read_worker_versions()
             self._notice(f"Using Spark {spark}")
 
-    def _read_offer(self) -> Offer:
-        from .projects.versions import read_offer
-        from .requirements import as_client_error
+    def _read_worker_versions(self) -> Offer:
+        from .projects.versions import parse_worker_versions
+        from .requirements import convert_build_errors
 
-        with as_client_error():
-            return read_offer(self._cluster(), self._spark)
+        with convert_build_errors():
+            return parse_worker_versions(self._cluster(), self._spark)
 
-    def offer(self) -> Offer:
+    def worker_versions(self) -> Offer:
         """Return the workers' versions, with the requested Spark."""
-        return self._offer or self._read_offer()
+        return self._offer or self._read_worker_versions()
 
-    def _select_if_requested(self) -> None:
+    def _select_python_if_requested(self) -> None:
         """Select and report the Python of a job that is not a project."""
         if self._python is None and (self._requested_python or self._spark):
-            self._report(self._select(self._read_offer()))
+            self._report_message(self._select_python(self._read_worker_versions()))
 
-    def select_for_project(self, request: Request) -> None:
+    def select_project_python(self, request: Request) -> None:
         """Select and report a project's Python. Also raises OSError."""
         from .projects import checks, finding
-        from .projects.preferences import read_preferences
-        from .requirements import as_client_error
+        from .projects.preferences import read_python_preferences
+        from .requirements import convert_build_errors
 
-        with as_client_error():
+        with convert_build_errors():
             project = finding.find_project(request, lambda _: None)  # The build reports the dependency file.
-            message = self._select(replace(self._read_offer(), preferences=read_preferences(request, project, self._notice)))
-            checks.check_declared_python(project, self.platform(), self._notice)
-        self._report(message)
+            message = self._select_python(
+                replace(self._read_worker_versions(), preferences=read_python_preferences(request, project, self._notice))
+            )
+            checks.check_declared_python(project, self.build_target_platform(), self._notice)
+        self._report_message(message)
 
-    def _select(self, offer: Offer) -> str:
+    def _select_python(self, offer: Offer) -> str:
         """Select the Python, and return the message about it, or ""."""
         from .projects import versions
-        from .requirements import as_client_error
+        from .requirements import convert_build_errors
 
         self._offer = offer
         if self._interpreter:
@@ -81,28 +83,28 @@ class JobVersions:
             if not offer.pythons:
                 return ""
             built_for = self._python or offer.pythons[0]
-            return versions.describe_own_interpreter(offer.preferences, self._interpreter, built_for.minor)
-        with as_client_error():
+            return versions.custom_interpreter_warning(offer.preferences, self._interpreter, built_for.minor_version)
+        with convert_build_errors():
             self._python = versions.select_python(offer, self._requested_python)
-        return versions.describe_selection(offer, self._python)
+        return versions.describe_selected_python(offer, self._python)
 
-    def _report(self, message: str) -> None:
+    def _report_message(self, message: str) -> None:
         if message:
             self._notice(message)
 
-    def platform(self) -> Platform:
+    def build_target_platform(self) -> Platform:
         """Return the platform for which the job's packages must be built."""
         from .projects.platforms import Platform
-        from .requirements import as_client_error
+        from .requirements import convert_build_errors
 
-        self._select_if_requested()
-        with as_client_error():
-            return Platform.of(self._cluster(), self._offer, self._python)
+        self._select_python_if_requested()
+        with convert_build_errors():
+            return Platform.from_cluster(self._cluster(), self._offer, self._python)
 
-    def apply(self, description: Mapping[str, Any]) -> dict[str, Any]:
+    def add_versions_to_description(self, description: Mapping[str, Any]) -> dict[str, Any]:
         """Return a description with the selected versions. The default versions add nothing."""
         if description.get("kind") == "python":
-            self._select_if_requested()
+            self._select_python_if_requested()
         result = dict(description)
         if self._spark:
             result["spark_line"] = self._spark
@@ -111,16 +113,16 @@ class JobVersions:
         path = self._python.path
         properties = description.get("properties", {})
         environment = description.get("environment", {})
-        setting, interpreter = find_interpreter(properties, environment)
+        setting, interpreter = find_interpreter_setting(properties, environment)
         if setting and interpreter != path:
             raise ClientError(f"The job's packages were built for {path}, but {setting} is {interpreter}. Remove that setting.")
-        result["python_version"] = self._python.minor
+        result["python_version"] = self._python.minor_version
         result["properties"] = {**properties, **dict.fromkeys(INTERPRETER_KEYS, path)}
         result["environment"] = {**environment, "PYSPARK_PYTHON": path}
         return result
 
 
-def find_interpreter(properties: Mapping[str, str], environment: Mapping[str, str]) -> tuple[str, str]:
+def find_interpreter_setting(properties: Mapping[str, str], environment: Mapping[str, str]) -> tuple[str, str]:
     """Return the name and value of the setting with which a job selects its own interpreter. Both are empty if there is none."""
     for names, values in ((INTERPRETER_KEYS, properties), (INTERPRETER_VARIABLES, environment)):
         for name in names:

@@ -31,7 +31,7 @@ class Connection(Protocol):
         """Return the remote address. Raises OSError if the connection has been closed or reset."""
 
 
-def _endpoint(host: str | bytes, port: int) -> Endpoint:
+def _normalize_endpoint(host: str | bytes, port: int) -> Endpoint:
     """Return an endpoint in which an IPv4-mapped address is replaced by its IPv4 address."""
     address = ip_address(host)
     if isinstance(address, IPv6Address) and address.ipv4_mapped:
@@ -43,10 +43,10 @@ def _parse_endpoint(text: str) -> Endpoint:
     """Parse a table's ADDRESS:PORT. The address consists of hexadecimal 32-bit words in the machine's byte order."""
     host, _, port = text.partition(":")
     words = [int(host[start : start + 8], 16).to_bytes(4, sys.byteorder) for start in range(0, len(host), 8)]
-    return _endpoint(b"".join(words), int(port, 16))
+    return _normalize_endpoint(b"".join(words), int(port, 16))
 
 
-def find_owner(rows: Iterable[str], local: Endpoint, remote: Endpoint) -> int | None:
+def find_socket_uid(rows: Iterable[str], local: Endpoint, remote: Endpoint) -> int | None:
     """Return the uid of the open socket with these endpoints, or None."""
     for row in rows:
         _, row_local, row_remote, state, _, _, _, uid, _, inode, *_ = row.split()
@@ -57,7 +57,7 @@ def find_owner(rows: Iterable[str], local: Endpoint, remote: Endpoint) -> int | 
     return None
 
 
-def _read_rows() -> list[str]:
+def _read_socket_tables() -> list[str]:
     rows = []
     for table in TABLES:
         with contextlib.suppress(OSError):  # A kernel without IPv6 has only one table.
@@ -68,10 +68,10 @@ def _read_rows() -> list[str]:
 def peer_uid(connection: Connection) -> int | None:
     """Return the uid of an accepted connection's peer, or None if the peer has closed its socket or is not in the tables."""
     try:
-        peer = _endpoint(*connection.getpeername()[:2])
-        listener = _endpoint(*connection.getsockname()[:2])
+        peer = _normalize_endpoint(*connection.getpeername()[:2])
+        listener = _normalize_endpoint(*connection.getsockname()[:2])
         for _ in range(READS):
-            uid = find_owner(_read_rows(), peer, listener)
+            uid = find_socket_uid(_read_socket_tables(), peer, listener)
             if uid is not None:
                 connection.getpeername()  # After a reset, the row could belong to another account's new connection from the same port.
                 return uid

@@ -30,7 +30,7 @@ from .. import __version__
 from ..config.loader import is_loopback
 from ..util.http_headers import HOP, hide_server_versions
 from . import expiry, local_peers
-from .connections import TLS_REQUIRED, requires_tls, tls_advice
+from .connections import TLS_REQUIRED, requires_tls, tls_error_advice
 from .rest import Address, Token, named_leader
 
 log = logging.getLogger("sparkd.proxy")
@@ -54,7 +54,7 @@ class UpstreamResponse:
     body: bytes
 
     @property
-    def not_leader(self) -> bool:
+    def is_not_leader_response(self) -> bool:
         """Whether the master rejected the request because it is not the leader (503 in sparkd's API, success=false in Spark's)."""
         if self.status not in (200, 503):
             return False
@@ -70,7 +70,7 @@ class UpstreamResponse:
         text = " ".join(str(body.get(name, "")) for name in ("message", "serverError"))
         return body.get("success") is False and "Current state is not alive" in text
 
-    def leader(self) -> Address | None:
+    def reported_leader_address(self) -> Address | None:
         """Return the leader's REST address if the response contains it."""
         try:
             return named_leader(json.loads(self.body))
@@ -87,7 +87,7 @@ class _Failures:
     tls: set[Address] = field(default_factory=set)  # The masters with a TLS error that a retry cannot fix.
 
     def record_connection_error(self, address: Address, error: aiohttp.ClientConnectorError) -> None:
-        advice = tls_advice(error.__cause__ or error)
+        advice = tls_error_advice(error.__cause__ or error)
         if advice:
             self.tls.add(address)
             self.last_error = f"{address[0]}:{address[1]}: {advice}"
@@ -129,14 +129,14 @@ class Proxy:
         self._leader: Address | None = None
         self._session: aiohttp.ClientSession | None = None
 
-    def application(self) -> web.Application:
+    def create_web_app(self) -> web.Application:
         """Return the aiohttp application that serves the proxy."""
         app = web.Application(client_max_size=BODY_LIMIT)
-        app.router.add_route("*", "/{path:.*}", self._handle)
-        app.cleanup_ctx.append(self._client_session)
+        app.router.add_route("*", "/{path:.*}", self._handle_request)
+        app.cleanup_ctx.append(self._hold_client_session)
         return app
 
-    async def _client_session(self, _: web.Application):  # type: ignore[no-untyped-def]
+    async def _hold_client_session(self, _: web.Application):  # type: ignore[no-untyped-def]
         timeout = aiohttp.ClientTimeout(total=ANSWER_TIMEOUT_S, sock_connect=CONNECT_TIMEOUT_S)
         # Use a new connection per request. If a reused connection broke, it would be unknown whether the master received the request.
         # TLS handshakes are expensive, so requests that follow each other closely share a TLS connection.
@@ -154,7 +154,7 @@ class Proxy:
             self._session = session
             yield
 
-    async def _handle(self, request: web.Request) -> web.Response:
+    async def _handle_request(self, request: web.Request) -> web.Response:
         rejection = _reject_web_page(request)
         if rejection is None:
             rejection = await self._reject_other_account(request)
@@ -163,7 +163,7 @@ class Proxy:
         try:
             body = await request.read()
         except web.HTTPRequestEntityTooLarge:
-            return _error(413, f"Request body exceeds maximum size of {BODY_LIMIT} bytes.")
+            return _error_response(413, f"Request body exceeds maximum size of {BODY_LIMIT} bytes.")
         return await self._send_to_leader(request, body)
 
     async def _reject_other_account(self, request: web.Request) -> web.Response | None:
@@ -183,7 +183,7 @@ class Proxy:
             name = await asyncio.to_thread(local_peers.account_name, uid)
             text = f"The proxy does not serve the account {name} (uid {uid}). To allow it, start the proxy with --allow-user {name}."
         log.warning("event=rejected why=%r", text)
-        return _error(403, text)
+        return _error_response(403, text)
 
     async def _send_to_leader(self, request: web.Request, body: bytes) -> web.Response:
         """Try the masters in rounds, until there is a response for the client or the timeout expires."""
@@ -209,32 +209,32 @@ class Proxy:
         master = f"{address[0]}:{address[1]}"
         try:
             if await self._would_expose_token(address):
-                return _error(400, f"{master}: {TLS_REQUIRED}")
+                return _error_response(400, f"{master}: {TLS_REQUIRED}")
         except (OSError, http.client.HTTPException) as error:
             failures.last_error = f"{master}: {error}"
-            self._forget(address)
+            self._clear_cached_leader(address)
             return None
         try:
-            answer = await self._forward(address, request, body)
+            answer = await self._forward_to_master(address, request, body)
         except aiohttp.ClientConnectorError as error:  # The request was never sent, so a retry is safe.
             failures.record_connection_error(address, error)
-            self._forget(address)
+            self._clear_cached_leader(address)
             return None
         except (aiohttp.ClientError, TimeoutError) as error:
             failures.last_error = f"{master}: {error or type(error).__name__}"
-            self._forget(address)
+            self._clear_cached_leader(address)
             if _is_idempotent(request):
                 return None
             log.warning("event=broken method=%s master=%s:%d why=%r", request.method, *address, failures.last_error)
-            return _error(502, f"The master's response was lost, so the request may have taken effect: {failures.last_error}")
-        if answer.not_leader:
+            return _error_response(502, f"The master's response was lost, so the request may have taken effect: {failures.last_error}")
+        if answer.is_not_leader_response:
             failures.standby_response = answer
-            self._forget(address)
-            self._leader = self._leader or answer.leader()
+            self._clear_cached_leader(address)
+            self._leader = self._leader or answer.reported_leader_address()
             return None
         if answer.status < 500:
             self._leader = address
-        return self._relay(answer)
+        return self._to_client_response(answer)
 
     async def _would_expose_token(self, address: Address) -> bool:
         """Return whether the token would be sent unencrypted to a master that requires TLS. Raises OSError, HTTPException."""
@@ -242,29 +242,29 @@ class Proxy:
             return False
         return await asyncio.to_thread(requires_tls, self.routes.get(address, address), CONNECT_TIMEOUT_S, PROBE_TIMEOUT_S)
 
-    def _relay(self, answer: UpstreamResponse) -> web.Response:
+    def _to_client_response(self, answer: UpstreamResponse) -> web.Response:
         """Return a master's response, or advice if the master has rejected the token because the clocks differ."""
         if answer.status in (401, 403):
             advice = self.token.clock_advice(answer.body.decode(errors="replace"))
             if advice:
-                return _error(answer.status, advice)
+                return _error_response(answer.status, advice)
         return web.Response(status=answer.status, headers=answer.headers, body=answer.body)
 
     def _respond_without_leader(self, request: web.Request, failures: _Failures) -> web.Response:
         if failures.standby_response is None:
-            return _error(502, f"No master is reachable: {failures.last_error}")
+            return _error_response(502, f"No master is reachable: {failures.last_error}")
         if failures.last_error:
             log.warning("event=no_leader reached=standby unreachable=%r", failures.last_error)
         if request.path.startswith(STATUS_PATH):
             # A standby's response has a submissionId but no driverState. Airflow would fail the task, although the driver keeps running.
-            return _error(503, f"Current state is not alive: no master became the leader within {self.patience_s:g} s.")
-        return self._relay(failures.standby_response)
+            return _error_response(503, f"Current state is not alive: no master became the leader within {self.patience_s:g} s.")
+        return self._to_client_response(failures.standby_response)
 
-    def _forget(self, address: Address) -> None:
+    def _clear_cached_leader(self, address: Address) -> None:
         if self._leader == address:
             self._leader = None
 
-    async def _forward(self, address: Address, request: web.Request, body: bytes) -> UpstreamResponse:
+    async def _forward_to_master(self, address: Address, request: web.Request, body: bytes) -> UpstreamResponse:
         """Forward a request to one master. Raises aiohttp.ClientError, TimeoutError."""
         assert self._session is not None  # noqa: S101 for mypy
         dropped = HOP | {name.strip().lower() for name in request.headers.get("Connection", "").split(",")}
@@ -293,15 +293,15 @@ def _reject_web_page(request: web.Request) -> web.Response | None:
     """Return an error for a request from a web page, which must not use this proxy's token, or else None."""
     # Browsers send the header Origin or Sec-Fetch-Site. spark-submit and curl send neither.
     if request.headers.get("Origin") or request.headers.get("Sec-Fetch-Site", "none") not in ("none", "same-origin"):
-        return _error(403, "The proxy does not forward requests that come from a web page.")
+        return _error_response(403, "The proxy does not forward requests that come from a web page.")
     # A page whose own name resolves to loopback (DNS rebinding) sends neither header with a GET request, but its name is in Host.
     host = request.headers.get("Host", "localhost")
-    if is_loopback(request.get_extra_info("sockname", ("::1",))[0]) and not _is_local(host):
-        return _error(403, f"The proxy does not forward requests for the host {host[:100]!r}. Use 127.0.0.1 or localhost.")
+    if is_loopback(request.get_extra_info("sockname", ("::1",))[0]) and not _is_non_public_host(host):
+        return _error_response(403, f"The proxy does not forward requests for the host {host[:100]!r}. Use 127.0.0.1 or localhost.")
     return None
 
 
-def _is_local(host: str) -> bool:
+def _is_non_public_host(host: str) -> bool:
     """Return whether a Host header cannot be the name of a public web site: it is an IP address, or a name outside public DNS."""
     try:
         name = (urlsplit(f"//{host}").hostname or "").rstrip(".")
@@ -310,7 +310,7 @@ def _is_local(host: str) -> bool:
         return False
 
 
-def _error(status: int, text: str) -> web.Response:
+def _error_response(status: int, text: str) -> web.Response:
     """Return an ErrorResponse of Spark's REST protocol, which spark-submit displays to the user."""
     return web.json_response(
         {"action": "ErrorResponse", "message": text, "serverSparkVersion": f"sparkd proxy {__version__}"}, status=status
@@ -320,7 +320,7 @@ def _error(status: int, text: str) -> web.Response:
 async def serve(proxy: Proxy, host: str, port: int, ready: asyncio.Event | None = None, stop: asyncio.Event | None = None) -> None:
     """Listen until `stop` is set. Raises OSError."""
     hide_server_versions()
-    runner = web.AppRunner(proxy.application(), access_log=None)
+    runner = web.AppRunner(proxy.create_web_app(), access_log=None)
     await runner.setup()
     try:
         await web.TCPSite(runner, host, port).start()

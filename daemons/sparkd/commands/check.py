@@ -13,10 +13,20 @@ from ..check.queries import MasterReport, query_cluster
 from ..check.schedule_problems import find_notes_of_schedule, find_problems_of_schedule
 from ..client.rest import Client
 from ..config.named_urls import read_named_urls
-from ..core.schedule_records import name_problem
+from ..core.schedule_records import validate_schedule_name
 from ..shared.expiry import DAY_S, WARNING_S
 from ..shared.health import Problem
-from .common import FAILED, UsageError, add_client, create_client, parser, plain, print_json, report, seconds
+from .common import (
+    FAILED,
+    UsageError,
+    add_connection_options,
+    create_client,
+    create_command_parser,
+    parse_duration_s,
+    print_json,
+    print_stderr_if_open,
+    replace_control_characters,
+)
 
 ABOUT = "Check the leader, standbys, ZooKeeper, workers, disks, certificates, backups, crash loops and schedules."
 EPILOG = """The command prints one line for each problem, and then exits with code 1. It needs the role viewer or operator.
@@ -27,7 +37,7 @@ RETRY_INTERVAL_S = 1.0
 
 def run(argv: list[str]) -> int:
     """Check the cluster or one schedule, and print the result."""
-    args = _parse(argv)
+    args = _parse_arguments(argv)
     url = heartbeat.read_url(args.heartbeat_url_file) if args.heartbeat_url_file else ""
     schedule_urls = read_named_urls(args.schedule_heartbeats_file) if args.schedule_heartbeats_file else {}
     client = create_client(args)
@@ -36,7 +46,7 @@ def run(argv: list[str]) -> int:
         schedules = client.schedules()
         problems, notes = find_problems_of_schedule(args.schedule, schedules), find_notes_of_schedule(args.schedule, schedules)
     else:
-        problems, masters = _check(client, args.expiry_warning)
+        problems, masters = _check_cluster(client, args.expiry_warning)
         notes = rules.find_notes(masters)
     if url and not problems:
         problems = heartbeat.send_heartbeat(url)
@@ -45,13 +55,13 @@ def run(argv: list[str]) -> int:
         print_json({"healthy": not problems, "problems": [problem.to_json() for problem in problems], "notes": notes})
     else:
         for note in notes:
-            report(f"note: {note}")
-        print("\n".join(plain(str(problem)) for problem in problems) or "no problems found")
+            print_stderr_if_open(f"note: {note}")
+        print("\n".join(replace_control_characters(str(problem)) for problem in problems) or "no problems found")
     return FAILED if problems else 0
 
 
-def _parse(argv: list[str]) -> argparse.Namespace:
-    options = parser("check", ABOUT, EPILOG)
+def _parse_arguments(argv: list[str]) -> argparse.Namespace:
+    options = create_command_parser("check", ABOUT, EPILOG)
     schedules = options.add_mutually_exclusive_group()
     about = "check only this schedule, which also fails if it is paused or late, or if its last run has failed"
     schedules.add_argument("--schedule", metavar="NAME", help=about)
@@ -60,14 +70,14 @@ def _parse(argv: list[str]) -> argparse.Namespace:
     options.add_argument("--heartbeat-url-file", type=Path, metavar="FILE", help="request the URL in FILE if the check passes")
     options.add_argument(
         "--expiry-warning",
-        type=seconds,
+        type=parse_duration_s,
         default=WARNING_S,
         metavar="TIME",
         help=f"report certificates that expire within TIME (default: {WARNING_S // DAY_S}d)",
     )
-    add_client(options)
+    add_connection_options(options)
     args: argparse.Namespace = options.parse_args(argv)
-    if args.schedule is not None and (why := name_problem(args.schedule)):
+    if args.schedule is not None and (why := validate_schedule_name(args.schedule)):
         raise UsageError(f"--schedule: {why}")
     return args
 
@@ -79,7 +89,7 @@ def _send_schedule_heartbeats(masters: Sequence[MasterReport], urls: Mapping[str
     return [*itertools.chain.from_iterable(problems.values()), *failures]
 
 
-def _check(client: Client, expiry_warning_s: float) -> tuple[list[Problem], list[MasterReport]]:
+def _check_cluster(client: Client, expiry_warning_s: float) -> tuple[list[Problem], list[MasterReport]]:
     """Return the problems and the masters' reports. During a failover, repeat the check for up to --patience."""
     deadline_s = time.monotonic() + client.patience_s
     announced = False
@@ -90,6 +100,6 @@ def _check(client: Client, expiry_warning_s: float) -> tuple[list[Problem], list
         if not problems or not rules.is_failing_over(masters, started_s) or time.monotonic() >= deadline_s:
             return problems, masters
         if not announced:
-            report(f"waiting for a possible failover to finish: {problems[0].message}")
+            print_stderr_if_open(f"waiting for a possible failover to finish: {problems[0].message}")
             announced = True
         time.sleep(RETRY_INTERVAL_S)

@@ -51,10 +51,10 @@ class Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         """Raise UsageError instead of printing the usage text and exiting."""
         text = f"{message} (see {self.prog} --help)"
-        suggestion = self.suggestion(self._words)
+        suggestion = self.suggest_option_correction(self._words)
         raise UsageError(f"{text}; {suggestion}" if suggestion else text)
 
-    def suggestion(self, words: Sequence[str]) -> str:
+    def suggest_option_correction(self, words: Sequence[str]) -> str:
         """Return a question that corrects the first mistyped option in `words`, or ""."""
         known = self._option_string_actions
         documented = [flag for flag, action in known.items() if action.help != argparse.SUPPRESS]
@@ -66,7 +66,7 @@ class Parser(argparse.ArgumentParser):
         return ""
 
 
-def parser(name: str, about: str, epilog: str = "") -> Parser:
+def create_command_parser(name: str, about: str, epilog: str = "") -> Parser:
     """Create the argument parser for a subcommand."""
     return Parser(
         prog=f"sparkd {name}", description=about, epilog=epilog, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False
@@ -74,7 +74,7 @@ def parser(name: str, about: str, epilog: str = "") -> Parser:
 
 
 class ConnectionOptions(NamedTuple):
-    """The values of the connection options that `add_client` declares."""
+    """The values of the connection options that `add_connection_options` declares."""
 
     masters: str
     token_file: str
@@ -82,7 +82,7 @@ class ConnectionOptions(NamedTuple):
     patience: float | None
 
 
-def add_client(options: argparse.ArgumentParser, json_output: bool = True, waits_for_driver: bool = False) -> None:
+def add_connection_options(options: argparse.ArgumentParser, json_output: bool = True, waits_for_driver: bool = False) -> None:
     """Add the options shared by all commands that connect to the leader."""
     group = options.add_argument_group("connection options")
     group.add_argument(
@@ -103,7 +103,7 @@ def add_client(options: argparse.ArgumentParser, json_output: bool = True, waits
         options.add_argument("--json", action="store_true", help="print the output as JSON")
 
 
-def add_patience(options: argparse._ActionsContainer, about: str, default_s: float) -> None:
+def add_patience_option(options: argparse._ActionsContainer, about: str, default_s: float) -> None:
     """Add --patience with a fixed default."""
     about += f", or forever (default: {default_s:g}s)"
     options.add_argument("--patience", type=_parse_patience, default=default_s, metavar="TIME", help=about)
@@ -111,12 +111,12 @@ def add_patience(options: argparse._ActionsContainer, about: str, default_s: flo
 
 def _parse_patience(text: str) -> float:
     """Parse a duration into seconds, or "forever" into infinity."""
-    return float("inf") if text == "forever" else seconds(text)
+    return float("inf") if text == "forever" else parse_duration_s(text)
 
 
-def seconds(text: str) -> float:
+def parse_duration_s(text: str) -> float:
     """Parse a duration argument such as "30s" into seconds."""
-    from ..config.values import seconds as parse
+    from ..config.values import parse_duration_s as parse
 
     try:
         found = parse(text)
@@ -127,17 +127,17 @@ def seconds(text: str) -> float:
     return found
 
 
-def count(least: int, most: int = 1_000_000) -> Any:
+def integer_argument_type(least: int, most: int = 1_000_000) -> Any:
     """Return an argparse type that accepts integers from `least` to `most`."""
     from ..config.values import IntegerRange
 
-    def parse(text: str) -> int:
+    def parse_integer(text: str) -> int:
         try:
             return IntegerRange(least, most)(text)
         except ValueError as error:
             raise argparse.ArgumentTypeError(f"{text!r}: expected {error}") from None
 
-    return parse
+    return parse_integer
 
 
 def create_client(args: argparse.Namespace | ConnectionOptions) -> Client:
@@ -150,7 +150,7 @@ def create_client(args: argparse.Namespace | ConnectionOptions) -> Client:
         raise UsageError(str(error)) from None
 
 
-def local_time(value: object) -> str:
+def format_local_time(value: object) -> str:
     """Format a Unix time in milliseconds as local time."""
     if not isinstance(value, (int, float)) or value <= 0:
         return ""
@@ -162,9 +162,9 @@ def print_json(value: object) -> None:
     print(json.dumps(value, indent=1, ensure_ascii=sys.stdout.encoding not in ("utf-8", "UTF-8", None)))
 
 
-def table(head: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
+def format_table(head: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
     """Format rows as a text table with right-aligned numbers. A cell longer than COLUMN widens only its own row."""
-    texts = [[_cell(cell) for cell in row] for row in rows]
+    texts = [[_format_cell(cell) for cell in row] for row in rows]
     widths = [max([len(name), *(len(row[column]) for row in texts if len(row[column]) <= COLUMN)]) for column, name in enumerate(head)]
     right = [bool(rows) and all(isinstance(row[column], (int, float)) for row in rows) for column in range(len(head))]
 
@@ -176,15 +176,15 @@ def table(head: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
     return "\n".join([format_row(head), *map(format_row, texts)])
 
 
-def _cell(value: object) -> str:
+def _format_cell(value: object) -> str:
     """Return a value as text with control characters replaced, because names come from untrusted submitters."""
     text = "" if value is None else str(value)
     return "".join(letter if letter.isprintable() else "?" for letter in text)
 
 
-def plain(text: str) -> str:
+def replace_control_characters(text: str) -> str:
     """Replace control characters, so that the text cannot inject terminal escape sequences."""
-    return _cell(text)
+    return _format_cell(text)
 
 
 def print_stderr(text: str) -> None:
@@ -202,13 +202,13 @@ def ignoring_closed_pipe(stream: TextIO) -> Iterator[None]:
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
-def report(text: str) -> None:
+def print_stderr_if_open(text: str) -> None:
     """Print a message if stderr is still open. An orchestrator may close it when it cancels the task."""
     with contextlib.suppress(OSError), ignoring_closed_pipe(sys.stderr):
-        print_stderr(plain(text))
+        print_stderr(replace_control_characters(text))
 
 
-def program() -> str:
+def sparkd_command_name() -> str:
     """Return the command that runs sparkd on this host: "sparkd" if it is on PATH, or else the command that started this process."""
     import shutil
 

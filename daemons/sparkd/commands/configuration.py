@@ -5,19 +5,19 @@ from __future__ import annotations
 import os
 from typing import Any
 
-from .common import USAGE, parser, print_json, print_stderr, table
+from .common import USAGE, create_command_parser, format_table, print_json, print_stderr
 
 
-def _rows(found: Any) -> list[dict[str, object]]:
+def _setting_rows(found: Any) -> list[dict[str, object]]:
     return [
-        {"key": name, "value": setting.effective, "source": setting.source, "state": setting.key.state, "why": setting.key.why}
+        {"key": name, "value": setting.display_value, "source": setting.source, "state": setting.key.state, "why": setting.key.why}
         for name, setting in found.settings.items()
     ]
 
 
 def run(argv: list[str]) -> int:
     """Show a daemon's effective configuration. Return exit code 2 if the daemon could not start with it."""
-    options = parser(
+    options = create_command_parser(
         "config",
         "Show each setting of a daemon with its value (secrets are masked), source and support status.",
         "Other arguments are parsed as the daemon's flags, for example: sparkd config worker -c 4 spark://h1:7077",
@@ -34,24 +34,24 @@ def run(argv: list[str]) -> int:
     flags = [word for word in argv if word not in own]
     role = flags.pop(0) if flags and flags[0] in ("master", "worker") else ""
     args = options.parse_args([*([role] if role else []), *(word for word in argv if word in own)])
-    from ..config.loader import ConfigError, gather, master_settings, worker_settings
+    from ..config.loader import ConfigError, build_master_settings, build_worker_settings, read_daemon_config
 
-    found = gather(args.role, flags, os.environ)
+    found = read_daemon_config(args.role, flags, os.environ)
     if args.role == "worker" and not found.arguments:
         found.arguments.append("spark://127.0.0.1:7077")  # A placeholder URL lets the other settings be validated.
     try:
-        master_settings(found) if args.role == "master" else worker_settings(found)
+        build_master_settings(found) if args.role == "master" else build_worker_settings(found)
     except ConfigError as error:
         problems = list(error.problems)
     else:
         problems = []
-    rows = _rows(found)
+    rows = _setting_rows(found)
     if args.given:
         rows = [row for row in rows if row["source"] != "default"]
     if args.json:
         print_json({"role": args.role, "keys": rows, "notes": found.notes, "problems": problems})
     else:
-        print(table(("KEY", "VALUE", "FROM", "STATE"), [(row["key"], row["value"], row["source"], row["state"]) for row in rows]))
+        print(format_table(("KEY", "VALUE", "FROM", "STATE"), [(row["key"], row["value"], row["source"], row["state"]) for row in rows]))
         for note in found.notes:
             print(f"note: {note}")
     for problem in problems:

@@ -86,23 +86,23 @@ def _log_config_notes(found: Any) -> None:
 
 def _start_fence_process(recovery: RecoverySettings, record: Path) -> None:
     """Fork the helper process that fences this master."""
-    from ..coordination.zookeeper.layout import place
-    from ..coordination.zookeeper.tls import zookeeper_context
+    from ..coordination.zookeeper.layout import parse_store_location
+    from ..coordination.zookeeper.tls import load_zookeeper_tls_context
     from ..master.fence_process import start_fence_process
 
-    hosts = place(recovery.zookeeper_url, recovery.zookeeper_dir).hosts
-    start_fence_process(record, recovery.zookeeper_secret, hosts, zookeeper_context(recovery))
+    hosts = parse_store_location(recovery.zookeeper_url, recovery.zookeeper_dir).hosts
+    start_fence_process(record, recovery.zookeeper_secret, hosts, load_zookeeper_tls_context(recovery))
 
 
-def master(argv: Sequence[str]) -> int:
+def run_master_command(argv: Sequence[str]) -> int:
     """Run a master."""
     if "--help" in argv:
         print(MASTER_HELP)
         return 0
-    from ..config.loader import gather, master_settings
+    from ..config.loader import build_master_settings, read_daemon_config
 
-    found = gather("master", [option for option in argv if option != FENCE], os.environ)
-    settings = master_settings(found)
+    found = read_daemon_config("master", [option for option in argv if option != FENCE], os.environ)
+    settings = build_master_settings(found)
     _configure_logging(found.environ)
     _log_config_notes(found)
     if FENCE in argv and settings.recovery.mode == "ZOOKEEPER" and settings.recovery.latch_record:
@@ -113,7 +113,7 @@ def master(argv: Sequence[str]) -> int:
     _run_and_exit(run_master(settings))
 
 
-def worker(argv: Sequence[str]) -> int:
+def run_worker_command(argv: Sequence[str]) -> int:
     """Run a worker."""
     if "--help" in argv:
         print(WORKER_HELP)
@@ -121,12 +121,12 @@ def worker(argv: Sequence[str]) -> int:
     from dataclasses import replace
 
     from ..config import limits
-    from ..config.loader import gather, worker_settings
+    from ..config.loader import build_worker_settings, read_daemon_config
 
-    found = gather("worker", argv, os.environ)
-    umask, ulimits = limits.changes(found.limits)
-    settings = replace(worker_settings(found), umask=umask, ulimits=ulimits)
-    found.notes += limits.apply(found.limits)
+    found = read_daemon_config("worker", argv, os.environ)
+    umask, ulimits = limits.select_changed_limits(found.limits)
+    settings = replace(build_worker_settings(found), umask=umask, ulimits=ulimits)
+    found.notes += limits.apply_limits(found.limits)
     _configure_logging(found.environ)
     _log_config_notes(found)
     from ..worker.daemon import run_worker
@@ -134,7 +134,7 @@ def worker(argv: Sequence[str]) -> int:
     _run_and_exit(run_worker(settings))
 
 
-def fence(argv: Sequence[str]) -> int:
+def run_fence_command(argv: Sequence[str]) -> int:
     """Delete a dead master's ZooKeeper election node, so that a standby can take over before the session expires."""
     from .. import fence as work
 

@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from .common import Failure, parser, program
+from .common import Failure, create_command_parser, sparkd_command_name
 from .up import require_linux
 
 if TYPE_CHECKING:
@@ -28,17 +28,17 @@ class StepPrinter:
         print(f"[{time.monotonic() - self._began:5.1f} s] {text}", flush=True)
 
 
-def _cluster(directory: Path, recovery: str, report: StepPrinter) -> LocalCluster:
+def _create_demo_cluster(directory: Path, recovery: str, report: StepPrinter) -> LocalCluster:
     """Return the demo cluster. It uses ZooKeeper if this host can run it, and a shared directory otherwise."""
-    from ..localcluster.zookeeper import MissingDependency, class_path, java
+    from ..localcluster.zookeeper import MissingDependency, find_class_path, find_java
     from ..up import LocalCluster
 
     if recovery != "filesystem":
         import os
 
         try:
-            java(os.environ)
-            class_path(os.environ, directory / "zookeeper")
+            find_java(os.environ)
+            find_class_path(os.environ, directory / "zookeeper")
         except MissingDependency as lack:
             if recovery == "zookeeper":
                 raise Failure(str(lack)) from None
@@ -48,7 +48,7 @@ def _cluster(directory: Path, recovery: str, report: StepPrinter) -> LocalCluste
     return LocalCluster(directory, **parts)
 
 
-def _count(cluster: LocalCluster, driver_id: str) -> int:
+def _read_counter_value(cluster: LocalCluster, driver_id: str) -> int:
     """Return the last number that the demo's counting driver printed, on any worker."""
     last = 0
     for worker in cluster.ports.workers:
@@ -59,7 +59,7 @@ def _count(cluster: LocalCluster, driver_id: str) -> int:
     return last
 
 
-def _show(cluster: LocalCluster, report: StepPrinter) -> None:
+def _demonstrate_failover(cluster: LocalCluster, report: StepPrinter) -> None:
     servers = f"{len(cluster.ports.zookeeper)} ZooKeeper servers, " if cluster.zookeeper else "a shared directory, "
     report(f"starting {servers}2 masters, 2 workers on 127.0.0.1")
     cluster.start()
@@ -69,9 +69,9 @@ def _show(cluster: LocalCluster, report: StepPrinter) -> None:
     driver = cluster.submit("sh", "-c", COUNTER, name="counter", supervise=True)
     cluster.wait_driver(driver, "RUNNING")
     end = time.monotonic() + 5
-    while _count(cluster, driver) < 5 and time.monotonic() < end:
+    while _read_counter_value(cluster, driver) < 5 and time.monotonic() < end:
         time.sleep(0.1)
-    before = _count(cluster, driver)
+    before = _read_counter_value(cluster, driver)
     report(f"submitted a counter: {driver} is RUNNING and has counted to {before}")
 
     pid = cluster.child(first).pid
@@ -87,7 +87,7 @@ def _show(cluster: LocalCluster, report: StepPrinter) -> None:
 
     time.sleep(1.0)
     row = cluster.client().driver(driver)
-    after = _count(cluster, driver)
+    after = _read_counter_value(cluster, driver)
     if row["state"] != "RUNNING" or row.get("attempt", 1) != 1 or after <= before:
         raise Failure(f"the counter did not keep running: {row['state']}, attempt {row.get('attempt')}, counted from {before} to {after}")
     report(f"{driver} kept running during the failover: it is still on attempt 1 and has counted to {after}")
@@ -103,7 +103,7 @@ def _web_ui_url(cluster: LocalCluster, name: str) -> str:
 
 def run(argv: list[str]) -> int:
     """Run the demo."""
-    options = parser(
+    options = create_command_parser(
         "demo",
         "Start a local cluster, submit a driver, kill the leader and show the failover.\n"
         "The demo does not need root and cleans up after itself.",
@@ -124,8 +124,8 @@ def run(argv: list[str]) -> int:
     cluster: LocalCluster | None = None
     keep = False
     try:
-        cluster = _cluster(directory, args.recovery, report)
-        _show(cluster, report)
+        cluster = _create_demo_cluster(directory, args.recovery, report)
+        _demonstrate_failover(cluster, report)
         cluster.stop()
     except (UpError, ClientError, Failure) as error:
         keep = True
@@ -136,6 +136,6 @@ def run(argv: list[str]) -> int:
         if not keep:
             shutil.rmtree(directory, ignore_errors=True)
     report("done: all processes have stopped")
-    sparkd = program()
+    sparkd = sparkd_command_name()
     print(f"Next: run `{sparkd} up` for a local cluster that keeps running, or `{sparkd} --help` to list all commands.")
     return 0

@@ -10,7 +10,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlsplit
 
-from .common import Failure, UsageError, add_client, create_client, parser, plain, print_json, seconds
+from .common import (
+    Failure,
+    UsageError,
+    add_connection_options,
+    create_client,
+    create_command_parser,
+    parse_duration_s,
+    print_json,
+    replace_control_characters,
+)
 
 if TYPE_CHECKING:
     from ..client.rest import Client
@@ -29,7 +38,7 @@ OFFLINE = ("", "DEAD", "UNKNOWN")
 
 def run(argv: list[str]) -> int:
     """Record the drain request and list the worker's drivers and executors."""
-    options = parser("drain", "Drain this host's worker for maintenance.", EPILOG)
+    options = create_command_parser("drain", "Drain this host's worker for maintenance.", EPILOG)
     what = options.add_mutually_exclusive_group()
     what.add_argument("--look", action="store_true", help="only list the worker's drivers and executors")
     what.add_argument("--move", action="store_true", help="also stop supervised drivers gracefully, so that they restart on other workers")
@@ -37,7 +46,7 @@ def run(argv: list[str]) -> int:
     what.add_argument("--undo", action="store_true", help="return a drained or decommissioned worker to service")
     options.add_argument(
         "--wait",
-        type=seconds,
+        type=parse_duration_s,
         default=0.0,
         metavar="TIME",
         help="wait up to TIME for the worker to become idle; exit with code 1 if it is still busy",
@@ -45,18 +54,18 @@ def run(argv: list[str]) -> int:
     options.add_argument(
         "--work-dir", "-d", default="", metavar="DIR", help="the worker's work directory (default: the configured SPARK_WORKER_DIR)"
     )
-    add_client(options)
+    add_connection_options(options)
     args = options.parse_args(argv)
-    worker_id, layout = _write_request(args)
+    worker_id, layout = _write_drain_request(args)
     client = create_client(args)
     decommission_cache: dict[str, bool | None] = {}
     found = _wait_until_applied(client, worker_id, layout, args, decommission_cache)
-    applied = args.look or _is_applied(found, args.undo)
+    applied = args.look or _is_drain_request_applied(found, args.undo)
     until = time.monotonic() + args.wait
     while applied and args.wait and (found["executors"] or found["drivers"]) and time.monotonic() < until:
         time.sleep(1.0)
         found = query_worker(client, worker_id, decommission_cache)
-    print_json(found) if args.json else print("\n".join(map(plain, format_status(found))))
+    print_json(found) if args.json else print("\n".join(map(replace_control_characters, format_status(found))))
     if not applied and found["state"] in OFFLINE:
         raise Failure(
             f"{worker_id} is not connected to the leader. The drain is undone, but the worker is not in service. "
@@ -70,24 +79,24 @@ def run(argv: list[str]) -> int:
     return 1 if args.wait and (found["executors"] or found["drivers"]) else 0
 
 
-def _write_request(args: argparse.Namespace) -> tuple[str, Layout]:
+def _write_drain_request(args: argparse.Namespace) -> tuple[str, Layout]:
     """Write the drain request to the worker's state directory, and return the worker's id and paths. Raises UsageError."""
     from ..processes import drain_file
-    from ..processes.control_dir import where
+    from ..processes.control_dir import find_layout
     from ..processes.files import WorkDirError, load_state
-    from .reset import configured
+    from .reset import read_worker_setting
 
-    named = args.work_dir or configured("SPARK_WORKER_DIR")
+    named = args.work_dir or read_worker_setting("SPARK_WORKER_DIR")
     if not named:
         raise UsageError("no work directory is configured; pass --work-dir or set SPARK_WORKER_DIR")
-    state_dir = configured("spark.sparkd.worker.stateDir")
-    layout = where(Path(named), Path(state_dir) if state_dir else None)
+    state_dir = read_worker_setting("spark.sparkd.worker.stateDir")
+    layout = find_layout(Path(named), Path(state_dir) if state_dir else None)
     try:
         state = load_state(layout)
     except WorkDirError as error:
         raise Failure(str(error)) from None
     if state is None:
-        raise UsageError(f"--work-dir {named}: no worker has used this directory ({layout.state} does not exist)")
+        raise UsageError(f"--work-dir {named}: no worker has used this directory ({layout.state_file} does not exist)")
     if not args.look:
         drain_file.write_mode(layout, "" if args.undo else "end" if args.end else "move" if args.move else "out")
     return state.worker_id, layout
@@ -105,12 +114,12 @@ def _wait_until_applied(
         if resume and found["state"] == "DECOMMISSIONED" and not found["drained"]:
             request_resume(layout)
             resume = False
-        if args.look or _is_applied(found, args.undo) or time.monotonic() > until:
+        if args.look or _is_drain_request_applied(found, args.undo) or time.monotonic() > until:
             return found
         time.sleep(0.3)
 
 
-def _is_applied(found: Row, undo: bool) -> bool:
+def _is_drain_request_applied(found: Row, undo: bool) -> bool:
     """Return whether the leader reports the worker as drained, or as back in service if `undo` is set.
 
     A stopped worker counts as drained, because the worker reads the saved request when it starts.
@@ -121,22 +130,22 @@ def _is_applied(found: Row, undo: bool) -> bool:
 def query_worker(client: Client, worker_id: str, decommission_cache: dict[str, bool | None]) -> dict[str, Any]:
     """Query the leader for a worker's state and processes.
 
-    `decommission_cache` caches the result of `decommission_enabled` by application id.
+    `decommission_cache` caches the result of `query_decommission_enabled` by application id.
     """
 
-    def leave(application: Row) -> bool | None:
+    def cached_decommission_enabled(application: Row) -> bool | None:
         if application["id"] not in decommission_cache:
-            decommission_cache[application["id"]] = decommission_enabled(application, client)
+            decommission_cache[application["id"]] = query_decommission_enabled(application, client)
         return decommission_cache[application["id"]]
 
     worker: Row = next((row for row in client.workers() if row["id"] == worker_id), {})
     applications = client.applications()
     driver_of = {row["id"]: row.get("driver", "") for row in applications}
     owners = {driver_of.get(owner, owner) for owner in (ref.rpartition("/")[0] for ref in worker.get("running", ()))} - {""}
-    return worker_status(worker_id, worker, applications, _known_drivers(client, owners), leave)
+    return build_worker_status(worker_id, worker, applications, _query_drivers_by_id(client, owners), cached_decommission_enabled)
 
 
-def _known_drivers(client: Client, ids: set[str]) -> list[Row]:
+def _query_drivers_by_id(client: Client, ids: set[str]) -> list[Row]:
     """Return the drivers with these ids. Each driver is requested separately, because a full listing is large if the queue is long."""
     from ..client.rest import Refused
 
@@ -150,7 +159,7 @@ def _known_drivers(client: Client, ids: set[str]) -> list[Row]:
     return rows
 
 
-def worker_status(
+def build_worker_status(
     worker_id: str, worker: Row, applications: Sequence[Row], drivers: Sequence[Row], leave: Callable[[Row], bool | None]
 ) -> dict[str, Any]:
     """Return a worker's state, executors and drivers.
@@ -186,7 +195,7 @@ def worker_status(
     }
 
 
-def decommission_enabled(application: Row, client: Client | None = None) -> bool | None:
+def query_decommission_enabled(application: Row, client: Client | None = None) -> bool | None:
     """Return whether an application sets spark.decommission.enabled, or None if unknown.
 
     Queries the web UI on the driver's host. With TLS, that web UI requires a master's certificate, so the query goes through the leader.

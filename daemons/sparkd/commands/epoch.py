@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from .common import Failure, UsageError, add_patience, count, parser, print_json
+from .common import Failure, UsageError, add_patience_option, create_command_parser, integer_argument_type, print_json
 
 if TYPE_CHECKING:
     from ..coordination.counter import Counter
@@ -49,17 +49,19 @@ class StoredEpoch:
 
 def run(argv: list[str]) -> int:
     """Show the cluster id and epoch, or write them to the configured state store."""
-    options = parser(
+    options = create_command_parser(
         "epoch", "Show or set the cluster id and last epoch number in the state store that this host is configured to use.", EPILOG
     )
     options.add_argument("what", choices=("show", "carry"), help="show prints the values; carry writes them to a new state store")
     options.add_argument("--cluster-id", default="", metavar="ID", help="carry: the cluster id to keep")
-    options.add_argument("--above", type=count(0, NUMBER_MOST), metavar="NUMBER", help="carry: start new epochs above this number")
+    options.add_argument(
+        "--above", type=integer_argument_type(0, NUMBER_MOST), metavar="NUMBER", help="carry: start new epochs above this number"
+    )
     options.add_argument(
         "--replace", action="store_true", help="carry: overwrite the id even if the state store belongs to another cluster"
     )
     options.add_argument("--properties-file", default="", metavar="FILE", help="read Spark properties from FILE, not spark-defaults.conf")
-    add_patience(options, "how long to wait for ZooKeeper", 10.0)
+    add_patience_option(options, "how long to wait for ZooKeeper", 10.0)
     options.add_argument("--json", action="store_true", help="print the output as JSON")
     args = options.parse_args(argv)
     carries = args.what == "carry"
@@ -67,19 +69,19 @@ def run(argv: list[str]) -> int:
         raise UsageError(
             "carry requires --cluster-id and --above; use the values that `sparkd epoch show` prints with the old configuration"
         )
-    from ..config.loader import load_recovery
+    from ..config.loader import load_recovery_settings
     from ..coordination import epoch
 
-    if args.cluster_id and not epoch.valid_id(args.cluster_id):
+    if args.cluster_id and not epoch.is_valid_cluster_id(args.cluster_id):
         raise UsageError(f"--cluster-id {args.cluster_id!r}: expected 1 to 64 letters, digits, '_', '.' and '-'")
-    settings = load_recovery(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
+    settings = load_recovery_settings(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
     mark = epoch.ClusterIdRecord(args.cluster_id, args.above) if carries else None
     if settings.mode == "ZOOKEEPER":
-        found = _zookeeper(settings, mark, args.replace, args.patience)
+        found = _read_or_set_zookeeper_epoch(settings, mark, args.replace, args.patience)
     elif settings.mode == "CUSTOM":
         raise Failure("this command does not support spark.deploy.recoveryMode CUSTOM, because the custom engine manages its own epochs")
     else:
-        found = _counter(settings, mark, args.replace)
+        found = _read_or_set_file_epoch(settings, mark, args.replace)
     if args.json:
         print_json({"mode": settings.mode, "cluster_id": found.cluster_id, "number": found.number, "led": found.held})
     elif not found.cluster_id:
@@ -90,7 +92,7 @@ def run(argv: list[str]) -> int:
     return 0
 
 
-def _check_writable(mark: ClusterIdRecord, found: StoredEpoch, replace: bool) -> None:
+def _check_store_writable(mark: ClusterIdRecord, found: StoredEpoch, replace: bool) -> None:
     """Raise Failure if the state store is in use, or if it belongs to another cluster and `replace` is not set."""
     if found.held:
         raise Failure("a leader is using this state store; stop all masters first")
@@ -100,7 +102,7 @@ def _check_writable(mark: ClusterIdRecord, found: StoredEpoch, replace: bool) ->
         )
 
 
-def _counter(settings: RecoverySettings, mark: ClusterIdRecord | None, replace: bool) -> StoredEpoch:
+def _read_or_set_file_epoch(settings: RecoverySettings, mark: ClusterIdRecord | None, replace: bool) -> StoredEpoch:
     from ..coordination.counter import Counter
     from ..coordination.epoch import ClusterIdRecord
 
@@ -108,31 +110,35 @@ def _counter(settings: RecoverySettings, mark: ClusterIdRecord | None, replace: 
     counter: Counter = Counter(directory)
     if mark is None and not directory.is_dir():
         return StoredEpoch("", 0, False)
-    counter.prepare()
-    held = not counter.lock.acquire()
+    counter.create_directory()
+    held = not counter.lock.try_acquire_lock()
     try:
-        existing = counter.mark()
-        found = StoredEpoch(existing.cluster_id if existing else "", max(counter.number(), existing.floor if existing else 0), held)
+        existing = counter.read_cluster_id_record()
+        found = StoredEpoch(
+            existing.cluster_id if existing else "", max(counter.read_epoch_number(), existing.floor if existing else 0), held
+        )
         if mark is None:
             return found
-        _check_writable(mark, found, replace)
-        counter.seed(ClusterIdRecord(mark.cluster_id, max(mark.floor, found.number)))
+        _check_store_writable(mark, found, replace)
+        counter.write_cluster_id_record(ClusterIdRecord(mark.cluster_id, max(mark.floor, found.number)))
         return StoredEpoch(mark.cluster_id, max(mark.floor, found.number), False)
     finally:
-        counter.lock.release()
+        counter.lock.release_lock()
 
 
-def _zookeeper(settings: RecoverySettings, mark: ClusterIdRecord | None, replace: bool, patience_s: float) -> StoredEpoch:
+def _read_or_set_zookeeper_epoch(settings: RecoverySettings, mark: ClusterIdRecord | None, replace: bool, patience_s: float) -> StoredEpoch:
     from ..coordination.api import CoordinationError
     from ..coordination.zookeeper.short_session import run_in_session
 
     try:
-        return asyncio.run(run_in_session(settings, patience_s, lambda bridge, place: _show_or_carry(bridge, place, mark, replace)))
+        return asyncio.run(
+            run_in_session(settings, patience_s, lambda bridge, place: _read_or_set_epoch_znode(bridge, place, mark, replace))
+        )
     except CoordinationError as error:
         raise Failure(str(error)) from None
 
 
-async def _unless_missing(work: Awaitable[T], otherwise: T) -> T:
+async def _default_if_node_missing(work: Awaitable[T], otherwise: T) -> T:
     from ..coordination.zookeeper.client import NoNode
 
     try:
@@ -141,34 +147,34 @@ async def _unless_missing(work: Awaitable[T], otherwise: T) -> T:
         return otherwise
 
 
-async def _show_or_carry(bridge: Bridge, place: StoreLocation, mark: ClusterIdRecord | None, replace: bool) -> StoredEpoch:
+async def _read_or_set_epoch_znode(bridge: Bridge, place: StoreLocation, mark: ClusterIdRecord | None, replace: bool) -> StoredEpoch:
     from ..coordination import epoch
     from ..coordination.zookeeper import layout
     from ..coordination.zookeeper.client import NodeExists
 
     nothing: tuple[bytes, Any] = (b"", None)
-    raw, stat = await _unless_missing(bridge.get(place.cluster), nothing)
+    raw, stat = await _default_if_node_missing(bridge.get_data_and_stat(place.cluster_id_path), nothing)
     try:
-        existing = epoch.decode(raw) if raw else None
+        existing = epoch.decode_cluster_record(raw) if raw else None
     except epoch.BadCluster as error:
         if not replace:
-            raise Failure(f"{place.cluster} in ZooKeeper: {error}; run carry --replace to overwrite it") from None
+            raise Failure(f"{place.cluster_id_path} in ZooKeeper: {error}; run carry --replace to overwrite it") from None
         existing = None
-    last = layout.decode_commit((await _unless_missing(bridge.get(place.commit), nothing))[0])[2]
-    latches = layout.election_order(await _unless_missing(bridge.children(place.election), []))
+    last = layout.decode_commit_znode((await _default_if_node_missing(bridge.get_data_and_stat(place.commit_znode_path), nothing))[0])[2]
+    latches = layout.sort_in_election_order(await _default_if_node_missing(bridge.list_children(place.election_path), []))
     found = StoredEpoch(existing.cluster_id if existing else "", max(last, existing.floor if existing else 0), bool(latches))
     if mark is None:
         return found
-    _check_writable(mark, found, replace)
+    _check_store_writable(mark, found, replace)
     fresh = epoch.ClusterIdRecord(mark.cluster_id, max(mark.floor, found.number))
-    create: Callable[..., Awaitable[str]] = bridge.create
-    for path in [*place.parents, place.base]:
+    create: Callable[..., Awaitable[str]] = bridge.create_znode
+    for path in [*place.ancestor_paths, place.base]:
         try:
             await create(path, open_acl=path != place.base)
         except NodeExists:
             continue
     if stat is None:
-        await create(place.cluster, epoch.encode(fresh))
+        await create(place.cluster_id_path, epoch.encode_cluster_record(fresh))
     else:
-        await bridge.set(place.cluster, epoch.encode(fresh), stat.version)
+        await bridge.set_znode_data(place.cluster_id_path, epoch.encode_cluster_record(fresh), stat.version)
     return StoredEpoch(fresh.cluster_id, fresh.floor, False)

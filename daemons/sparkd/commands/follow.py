@@ -15,10 +15,10 @@ from typing import Any
 from ..client import logs
 from ..client.rest import Cancelled, Client, ClientError, Refused, wait_until_ended
 from ..client.uploads import Uploads
-from .common import FAILED, ignoring_closed_pipe, plain, report
+from .common import FAILED, ignoring_closed_pipe, print_stderr_if_open, replace_control_characters
 from .logs import write_output
 from .progress import Progress
-from .progress_display import ProgressDisplay, closing_line
+from .progress_display import ProgressDisplay, format_duration_and_peak_memory
 from .status_line import StatusLine
 
 #: Seconds that --follow waits for a killed driver to terminate. A worker sends SIGKILL after 10 s by default.
@@ -38,19 +38,21 @@ class _Abandoned(BaseException):
 def _report_unbuffered(text: str) -> None:
     """Print a message without the lock of sys.stderr, which neither a signal handler nor a daemon thread may take."""
     with contextlib.suppress(OSError):
-        os.write(2, f"{plain(text)}\n".encode())
+        os.write(2, f"{replace_control_characters(text)}\n".encode())
 
 
 def _is_unknown_driver(error: BaseException) -> bool:
     return isinstance(error, Refused) and error.status == 404
 
 
-def _left_running(driver_id: str) -> None:
-    report(f"{driver_id} was not killed and may still be running. Use `sparkd logs -f {driver_id}` or `sparkd kill {driver_id}`.")
+def _report_driver_left_running(driver_id: str) -> None:
+    print_stderr_if_open(
+        f"{driver_id} was not killed and may still be running. Use `sparkd logs -f {driver_id}` or `sparkd kill {driver_id}`."
+    )
 
 
 @contextlib.contextmanager
-def handling(handler: Callable[[int, Any], None], *numbers: signal.Signals) -> Iterator[None]:
+def temporary_signal_handler(handler: Callable[[int, Any], None], *numbers: signal.Signals) -> Iterator[None]:
     """Handle signals in a block. Only the main thread can do so."""
     in_main = threading.current_thread() is threading.main_thread()
     previous = {number: signal.signal(number, handler) for number in numbers if in_main}
@@ -61,25 +63,25 @@ def handling(handler: Callable[[int, Any], None], *numbers: signal.Signals) -> I
             signal.signal(number, before)
 
 
-def wait(client: Client, driver_id: str) -> dict[str, Any]:
+def wait_for_driver(client: Client, driver_id: str) -> dict[str, Any]:
     """Wait until a driver terminates and return its status. If the wait is interrupted, report that the driver keeps running."""
 
-    def terminate(_number: int, _frame: Any) -> None:
+    def abandon_wait(_number: int, _frame: Any) -> None:
         raise _Abandoned
 
     client.outlast_outages()
     try:
-        with handling(terminate, *([] if signal.getsignal(signal.SIGTERM) == signal.SIG_IGN else [signal.SIGTERM])):
-            return wait_until_ended(client, driver_id, lambda state: report(f"{driver_id} {state}"))
+        with temporary_signal_handler(abandon_wait, *([] if signal.getsignal(signal.SIGTERM) == signal.SIG_IGN else [signal.SIGTERM])):
+            return wait_until_ended(client, driver_id, lambda state: print_stderr_if_open(f"{driver_id} {state}"))
     except (_Abandoned, KeyboardInterrupt, ClientError) as error:
         if not _is_unknown_driver(error):
-            _left_running(driver_id)
+            _report_driver_left_running(driver_id)
         if isinstance(error, _Abandoned):
             signal.raise_signal(signal.SIGTERM)
         raise
 
 
-def exit_code(row: Mapping[str, Any]) -> int:
+def driver_exit_code(row: Mapping[str, Any]) -> int:
     """Return the exit code for a terminated driver. It is 0 only for a FINISHED driver, even if a killed program exited with 0."""
     if row.get("timed_out"):
         return TIMED_OUT
@@ -104,7 +106,7 @@ class _Cancellation:
         self._wakeup.acquire()
 
     @property
-    def exit_code(self) -> int:
+    def signal_exit_code(self) -> int:
         """The exit code that shells use for a command that the signal has terminated."""
         return 128 + self.number
 
@@ -118,16 +120,16 @@ class _Cancellation:
         elif time.monotonic() - self._signalled_s >= REPEAT_S:
             raise _Abandoned
 
-    def watch(self, driver_id: str) -> None:
+    def start_kill_on_signal_thread(self, driver_id: str) -> None:
         """Kill the driver as soon as a signal has arrived, which may have happened during the submission."""
         self._client.outlast_outages()
-        threading.Thread(target=self._kill, args=(driver_id,), daemon=True).start()
+        threading.Thread(target=self._kill_driver_after_signal, args=(driver_id,), daemon=True).start()
 
-    def expired(self) -> bool:
+    def has_kill_wait_expired(self) -> bool:
         """Return whether the command should stop waiting for the killed driver."""
         return time.monotonic() >= self._deadline_s
 
-    def _kill(self, driver_id: str) -> None:
+    def _kill_driver_after_signal(self, driver_id: str) -> None:
         self._wakeup.acquire()
         try:
             message = self._client.kill(driver_id)
@@ -141,13 +143,13 @@ class _Cancellation:
         _report_unbuffered(message)
 
 
-def _write(stream: str, data: bytes) -> None:
+def _write_driver_output(stream: str, data: bytes) -> None:
     """Write the driver's output. If the reader has closed the pipe, as `head` does, discard the rest and keep waiting for the driver."""
     with ignoring_closed_pipe(sys.stdout if stream == "stdout" else sys.stderr):
         write_output(stream, data)
 
 
-def follow(
+def submit_and_follow(
     new_client: Callable[[], Client],
     description: Mapping[str, object],
     request_id: str,
@@ -165,10 +167,10 @@ def follow(
     show_progress: also show the job's link, stages, duration and peak memory.
     """
 
-    def submit(client: Client, signalled: Callable[[], bool]) -> str:
+    def submit_driver(client: Client, signalled: Callable[[], bool]) -> str:
         return client.submit(description, request_id, on_existing, lambda: unused_id and signalled(), uploads)
 
-    return follow_driver(new_client, submit, request_id, float(str(description.get("grace_s") or 0)), on_end, show_progress)
+    return follow_driver(new_client, submit_driver, request_id, float(str(description.get("grace_s") or 0)), on_end, show_progress)
 
 
 def follow_driver(
@@ -187,94 +189,105 @@ def follow_driver(
     row = None
     is_stdout_complete = True
     try:
-        with handling(cancellation.on_signal, signal.SIGINT, signal.SIGTERM), contextlib.suppress(_Abandoned), line.active():
+        with (
+            temporary_signal_handler(cancellation.on_signal, signal.SIGINT, signal.SIGTERM),
+            contextlib.suppress(_Abandoned),
+            line.erase_before_messages(),
+        ):
             driver_id = start(client, lambda: bool(cancellation.number))
             client.outlast_outages()
-            cancellation.watch(driver_id)
-            row, is_stdout_complete = _stream(client, driver_id, cancellation, line, show_progress)
+            cancellation.start_kill_on_signal_thread(driver_id)
+            row, is_stdout_complete = _stream_driver_output(client, driver_id, cancellation, line, show_progress)
     except Cancelled:
-        report("sparkd submit: The submission was cancelled, and no driver was created.")
-        return cancellation.exit_code
+        print_stderr_if_open("sparkd submit: The submission was cancelled, and no driver was created.")
+        return cancellation.signal_exit_code
     except (ClientError, OSError) as error:
         if driver_id and not cancellation.accepted and not _is_unknown_driver(error):
-            _left_running(driver_id)
+            _report_driver_left_running(driver_id)
         interrupted_without_leader = cancellation.number and not driver_id and not isinstance(error, Refused)
         if not interrupted_without_leader:
             raise
-        report(f"sparkd submit: {error}")
+        print_stderr_if_open(f"sparkd submit: {error}")
     if row is None:
-        _report_abandoned(driver_id, request_id, cancellation.accepted)
-        return cancellation.exit_code
+        _report_abandoned_wait(driver_id, request_id, cancellation.accepted)
+        return cancellation.signal_exit_code
     _report_problems(driver_id, row)
     if row["state"] == "KILLED" and cancellation.number:
-        return cancellation.exit_code
+        return cancellation.signal_exit_code
     if on_end:
         on_end(client, row)
     if row["state"] == "FINISHED" and not is_stdout_complete:
-        report(f"{driver_id} has succeeded, but a part of its stdout is missing, so the exit code is {INCOMPLETE_STDOUT}.")
+        print_stderr_if_open(f"{driver_id} has succeeded, but a part of its stdout is missing, so the exit code is {INCOMPLETE_STDOUT}.")
         return INCOMPLETE_STDOUT
-    return exit_code(row)
+    return driver_exit_code(row)
 
 
 def _report_problems(driver_id: str, row: Mapping[str, Any]) -> None:
     """Report why a terminated driver did not succeed, and whether an attempt may still be running."""
     if row["state"] != "FINISHED" and row.get("message"):
-        report(f"{driver_id}: {row['message']}")
+        print_stderr_if_open(f"{driver_id}: {row['message']}")
     if row.get("unconfirmed_attempts"):
-        report(f"sparkd submit: warning: {row['warning']}")
+        print_stderr_if_open(f"sparkd submit: warning: {row['warning']}")
 
 
-def _report_abandoned(driver_id: str, request_id: str, kill_accepted: bool) -> None:
+def _report_abandoned_wait(driver_id: str, request_id: str, kill_accepted: bool) -> None:
     """Report what may still be running when the command stops waiting. `driver_id` is "" if the submission got no response."""
     if not driver_id:
-        report(f"The submission was interrupted. If a driver with request id {request_id} exists, it was not killed. Check `sparkd list`.")
+        print_stderr_if_open(
+            f"The submission was interrupted. If a driver with request id {request_id} exists, it was not killed. Check `sparkd list`."
+        )
     elif kill_accepted:
-        report(f"{driver_id} has not terminated yet. The leader has stored the kill request.")
+        print_stderr_if_open(f"{driver_id} has not terminated yet. The leader has stored the kill request.")
     else:
-        _left_running(driver_id)
+        _report_driver_left_running(driver_id)
 
 
-def _stream(
+def _stream_driver_output(
     client: Client, driver_id: str, cancellation: _Cancellation, line: StatusLine, show_progress: bool
 ) -> tuple[dict[str, Any], bool]:
     """Copy a driver's output. Return its final status, and whether its stdout is complete.
 
     Raises _Abandoned if a killed driver does not terminate in time.
     """
-    progress = Progress(client, driver_id, report)
+    progress = Progress(client, driver_id, print_stderr_if_open)
     display = ProgressDisplay(client, driver_id, line) if show_progress else None
 
-    def pause(seconds: float) -> None:
-        if cancellation.expired():
+    def sleep_unless_expired(seconds: float) -> None:
+        if cancellation.has_kill_wait_expired():
             raise _Abandoned
         time.sleep(seconds)
 
-    def write(stream: str, data: bytes) -> None:
-        line.before_output(stream, data)
-        _write(stream, data)
+    def write_and_scan_output(stream: str, data: bytes) -> None:
+        line.prepare_for_output(stream, data)
+        _write_driver_output(stream, data)
         if stream == "stderr":
             progress.scan_stderr(reader.process.attempt, data)
 
-    def poll() -> None:
-        progress.poll()
+    def poll_progress() -> None:
+        progress.poll_driver_if_due()
         if display:
-            display.update(running=progress.state == "RUNNING" and not cancellation.number)
+            display.update_progress(running=progress.state == "RUNNING" and not cancellation.number)
 
-    progress.show_state("SUBMITTED")
+    progress.report_state_change("SUBMITTED")
     if display:
-        display.show_link()
-    reader = logs.Reader(client, logs.Process(driver_id, attempt=1), write, lambda text: report(f"sparkd submit: {text}"))
+        display.print_web_ui_link()
+    reader = logs.Reader(
+        client, logs.Process(driver_id, attempt=1), write_and_scan_output, lambda text: print_stderr_if_open(f"sparkd submit: {text}")
+    )
     try:
-        reader.follow(
-            progress.show_state, cancellation.expired, on_poll=poll, longest_wait_s=display.longest_wait_s if display else math.inf
+        reader.follow_output(
+            progress.report_state_change,
+            cancellation.has_kill_wait_expired,
+            on_poll=poll_progress,
+            longest_wait_s=display.longest_wait_s if display else math.inf,
         )
     except Refused as error:
         reader.problem = str(error)
     if reader.problem and progress.state not in ("ERROR", "KILLED"):  # Such a driver may never have started.
-        report(f"sparkd submit: warning: The output is incomplete. {reader.problem}")
-    row = wait_until_ended(client, driver_id, progress.show_state, sleep=pause)
+        print_stderr_if_open(f"sparkd submit: warning: The output is incomplete. {reader.problem}")
+    row = wait_until_ended(client, driver_id, progress.report_state_change, sleep=sleep_unless_expired)
     if display:
-        report(closing_line(row))
-    progress.show_diagnosis(row)
-    progress.show_causes(row)
+        print_stderr_if_open(format_duration_and_peak_memory(row))
+    progress.report_new_warnings(row)
+    progress.report_failure_causes(row)
     return row, not reader.problem and "stdout" not in reader.streams_with_gaps

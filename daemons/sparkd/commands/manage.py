@@ -7,7 +7,19 @@ import contextlib
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from .common import Failure, UsageError, add_client, count, create_client, local_time, parser, plain, print_json, print_stderr, table
+from .common import (
+    Failure,
+    UsageError,
+    add_connection_options,
+    create_client,
+    create_command_parser,
+    format_local_time,
+    format_table,
+    integer_argument_type,
+    print_json,
+    print_stderr,
+    replace_control_characters,
+)
 
 if TYPE_CHECKING:
     from ..client.rest import Client
@@ -24,72 +36,78 @@ A job is a driver with its applications, or a client-mode application. `jobs` sh
 last completed jobs. The duration starts at the submission. --user also selects the applications of that user's drivers."""
 
 
-def _first(row: Mapping[str, Any], *names: str) -> object:
+def _first_nonempty_field(row: Mapping[str, Any], *names: str) -> object:
     return next((row[name] for name in names if row.get(name) not in (None, "")), "")
 
 
-def _user(row: Mapping[str, Any]) -> str:
-    from ..core.submitter import user_of
+def _row_user_name(row: Mapping[str, Any]) -> str:
+    from ..core.submitter import parse_submitter_name
 
-    return user_of(str(_first(row, "owner", "submitted_by", "user")))
+    return parse_submitter_name(str(_first_nonempty_field(row, "owner", "submitted_by", "user")))
 
 
-def _drivers(rows: Sequence[Mapping[str, Any]]) -> str:
+def _format_driver_table(rows: Sequence[Mapping[str, Any]]) -> str:
     head = ("DRIVER", "NAME", "STATE", "WORKER", "CORES", "MIB", "SUBMITTED", "USER")
     cells = [
         (
             row.get("id"),
-            _first(row, "name", "mainclass"),
+            _first_nonempty_field(row, "name", "mainclass"),
             row.get("state"),
-            _first(row, "worker"),
+            _first_nonempty_field(row, "worker"),
             row.get("cores", 0),
             row.get("memory", 0),
-            local_time(_first(row, "submitted_ms", "submitted", "starttime")) or _first(row, "submitdate"),
-            _user(row),
+            format_local_time(_first_nonempty_field(row, "submitted_ms", "submitted", "starttime"))
+            or _first_nonempty_field(row, "submitdate"),
+            _row_user_name(row),
         )
         for row in rows
     ]
     looping = [row for row in rows if row.get("crash_loop")]
-    notes = [plain(f"{row['id']} is in a crash loop ({row.get('runs')} runs); see `sparkd status {row['id']}`") for row in looping]
+    notes = [
+        replace_control_characters(f"{row['id']} is in a crash loop ({row.get('runs')} runs); see `sparkd status {row['id']}`")
+        for row in looping
+    ]
     unconfirmed = [row["id"] for row in rows if row.get("unconfirmed_attempts")]
-    notes += [plain(f"{each} has an attempt that may still be running; see `sparkd status {each}`") for each in unconfirmed]
-    return "\n".join((_table_with_queues(head, cells, rows), *notes))
+    notes += [
+        replace_control_characters(f"{each} has an attempt that may still be running; see `sparkd status {each}`") for each in unconfirmed
+    ]
+    return "\n".join((_format_table_with_queues(head, cells, rows), *notes))
 
 
-def _table_with_queues(head: Sequence[str], cells: Sequence[Sequence[object]], rows: Sequence[Mapping[str, Any]]) -> str:
+def _format_table_with_queues(head: Sequence[str], cells: Sequence[Sequence[object]], rows: Sequence[Mapping[str, Any]]) -> str:
     """Format a table, with a last column for the queue if any row is in a queue other than `default`."""
     if all(row.get("queue") in (None, "", "default") for row in rows):
-        return table(head, cells)
-    return table((*head, "QUEUE"), [(*line, row.get("queue") or "default") for line, row in zip(cells, rows, strict=True)])
+        return format_table(head, cells)
+    return format_table((*head, "QUEUE"), [(*line, row.get("queue") or "default") for line, row in zip(cells, rows, strict=True)])
 
 
-def _workers(rows: Sequence[Mapping[str, Any]]) -> str:
+def _format_worker_table(rows: Sequence[Mapping[str, Any]]) -> str:
     head = ("WORKER", "STATE", "CORES", "ALLOCATED", "MIB", "ALLOCATED MIB", "WEB UI")
     keys = ("id", "state", "cores", "coresused", "memory", "memoryused", "webuiaddress")
-    notes = [plain(f"{row.get('id')} is excluded: {row['setaside']}") for row in rows if row.get("setaside")]
-    notes += [plain(f"{row.get('id')} is drained for maintenance") for row in rows if row.get("drained")]
-    return "\n".join((table(head, [[row.get(key, "") for key in keys] for row in rows]), *notes))
+    notes = [replace_control_characters(f"{row.get('id')} is excluded: {row['setaside']}") for row in rows if row.get("setaside")]
+    notes += [replace_control_characters(f"{row.get('id')} is drained for maintenance") for row in rows if row.get("drained")]
+    return "\n".join((format_table(head, [[row.get(key, "") for key in keys] for row in rows]), *notes))
 
 
-def _applications(rows: Sequence[Mapping[str, Any]]) -> str:
+def _format_application_table(rows: Sequence[Mapping[str, Any]]) -> str:
     head = ("APPLICATION", "NAME", "STATE", "CORES", "USER", "SUBMITTED")
     cells = [
-        (row.get("id"), row.get("name"), row.get("state"), row.get("cores", 0), row.get("user"), local_time(row.get("submitted_ms")))
+        (row.get("id"), row.get("name"), row.get("state"), row.get("cores", 0), row.get("user"), format_local_time(row.get("submitted_ms")))
         for row in rows
     ]
-    return _table_with_queues(head, cells, rows)
+    return _format_table_with_queues(head, cells, rows)
 
 
-def _field(name: str, value: Any) -> str:
+def _format_status_field(name: str, value: Any) -> str:
     """Format a field of a driver's status."""
     if name.endswith("_ms"):
-        return local_time(value)
+        return format_local_time(value)
     if isinstance(value, dict):
-        return "; ".join(f"{key}: {_field('', item)}" for key, item in value.items())
-    return plain(", ".join(map(str, value)) if isinstance(value, list) else str(value))
+        return "; ".join(f"{key}: {_format_status_field('', item)}" for key, item in value.items())
+    return replace_control_characters(", ".join(map(str, value)) if isinstance(value, list) else str(value))
 
 
-def _usage(usage: Mapping[str, Any], running: bool) -> tuple[str, str]:
+def _format_resource_usage(usage: Mapping[str, Any], running: bool) -> tuple[str, str]:
     """Format the measured memory and cores. A peak is 0 if the process exited before it was sampled."""
     memory, cores = (
         [f"{usage[name]}{unit} now"] * running + [f"peak {usage[f'peak_{name}']}{unit}"] if usage[f"peak_{name}"] else []
@@ -98,60 +116,64 @@ def _usage(usage: Mapping[str, Any], running: bool) -> tuple[str, str]:
     return ", ".join(memory), ", ".join((*cores, f"{usage['cpu_s']:.1f} s of CPU time"))
 
 
-def _usage_fields(driver: Mapping[str, Any]) -> dict[str, str]:
+def _format_usage_fields(driver: Mapping[str, Any]) -> dict[str, str]:
     """Format the allocations and the measured usage of a driver, and of its last application's executors."""
     fields = {}
     for prefix, row, size in (("", driver, "memory"), ("executor_", driver.get("last_application") or {}, "memoryperexecutor")):
         if row.get("usage"):
-            memory, cores = _usage(row["usage"], not row["ended_ms"])
+            memory, cores = _format_resource_usage(row["usage"], not row["ended_ms"])
             each, note = (" each", "; peaks are per executor") if prefix else ("", "")
             fields[f"{prefix}cores"] = f"{row['cores']} allocated; used: {cores}"
             fields[f"{prefix}memory"] = f"{row[size]} MiB allocated{each}" + (f"; used: {memory}{note}" if memory else "")
     return fields
 
 
-def _details(row: Mapping[str, Any]) -> str:
+def _format_driver_details(row: Mapping[str, Any]) -> str:
     """Format a driver's fields and its state history."""
     nested = ("story", "usage", "last_application", "executor_failure", "heaps_mb", "notices", "omitted_notices")
-    fields = {name.removesuffix("_ms"): _field(name, value) for name, value in row.items() if name not in nested and value is not None}
-    fields |= _usage_fields(row)
+    fields = {
+        name.removesuffix("_ms"): _format_status_field(name, value)
+        for name, value in row.items()
+        if name not in nested and value is not None
+    }
+    fields |= _format_usage_fields(row)
     if not row.get("crash_loop"):
         fields.pop("crash_loop", None)
     width = max(map(len, fields))
     lines = [f"{name.ljust(width)}  {text}" for name, text in fields.items() if text]
     if row.get("story"):
-        steps = [(local_time(step["at_ms"]), step["from"], step["to"], step["why"]) for step in row["story"]]
-        lines += ["", "State history:", table(("TIME", "FROM", "TO", "REASON"), steps)]
+        steps = [(format_local_time(step["at_ms"]), step["from"], step["to"], step["why"]) for step in row["story"]]
+        lines += ["", "State history:", format_table(("TIME", "FROM", "TO", "REASON"), steps)]
     return "\n".join(lines)
 
 
-def _stderr_tail(client: Client, driver_id: str) -> tuple[str, str]:
+def _fetch_stderr_excerpt(client: Client, driver_id: str) -> tuple[str, str]:
     """Return the formatted excerpt of a driver's stderr or the reason why it is unavailable, and the cause that stderr shows or ""."""
     from ..client import logs
     from ..client.rest import ClientError
-    from ..util.stderr_excerpt import SEARCH_BYTES, excerpt
+    from ..util.stderr_excerpt import SEARCH_BYTES, build_excerpt
 
     try:
-        chunk = logs.read(client, logs.Process(driver_id), "stderr", None, SEARCH_BYTES)
+        chunk = logs.read_chunk(client, logs.Process(driver_id), "stderr", None, SEARCH_BYTES)
     except ClientError as error:
-        return plain(f"stderr is unavailable: {error}"), ""
+        return replace_control_characters(f"stderr is unavailable: {error}"), ""
     if chunk.unavailable:
-        return plain(f"stderr is unavailable: {chunk.message}"), ""
+        return replace_control_characters(f"stderr is unavailable: {chunk.message}"), ""
     if not chunk.data:
-        return plain(f"stderr is empty. `sparkd logs {driver_id}` shows stdout."), ""
-    found = excerpt(chunk.data, chunk.begin > 0)
+        return replace_control_characters(f"stderr is empty. `sparkd logs {driver_id}` shows stdout."), ""
+    found = build_excerpt(chunk.data, chunk.begin > 0)
     text = f"Last exception in stderr:\n{found.exception}\n\n" if found.exception else ""
     text += f"End of stderr (`sparkd logs {driver_id}` shows more output):\n{found.tail}"
-    return "\n".join(plain(line.expandtabs(4)) for line in text.splitlines()), found.cause
+    return "\n".join(replace_control_characters(line.expandtabs(4)) for line in text.splitlines()), found.cause
 
 
 def _print_notices(row: Mapping[str, Any]) -> None:
     """Print the warnings that the driver has reported."""
     from ..core import diagnosis
 
-    messages = diagnosis.notice_messages(row.get("notices", ()), row.get("omitted_notices", 0))
+    messages = diagnosis.format_driver_notices(row.get("notices", ()), row.get("omitted_notices", 0))
     if messages:
-        print("\nWarnings:", *map(plain, messages), sep="\n")
+        print("\nWarnings:", *map(replace_control_characters, messages), sep="\n")
 
 
 def _print_failure(client: Client, row: Mapping[str, Any]) -> None:
@@ -159,15 +181,15 @@ def _print_failure(client: Client, row: Mapping[str, Any]) -> None:
     from ..core import diagnosis
 
     failed = row["state"] == "FAILED" or row.get("crash_loop")
-    tail, cause = _stderr_tail(client, row["id"]) if failed else ("", "")
-    messages = diagnosis.combine(row.get("executor_failure", ""), cause, row.get("heaps_mb", {}))
+    tail, cause = _fetch_stderr_excerpt(client, row["id"]) if failed else ("", "")
+    messages = diagnosis.combine_failure_messages(row.get("executor_failure", ""), cause, row.get("heaps_mb", {}))
     if messages:
-        print("\nDiagnosis:", *map(plain, messages), sep="\n")
+        print("\nDiagnosis:", *map(replace_control_characters, messages), sep="\n")
     if tail:
         print(f"\n{tail}")
 
 
-def _driver(client: Client, driver_id: str) -> dict[str, Any]:
+def _query_driver(client: Client, driver_id: str) -> dict[str, Any]:
     """Return a driver's status. Raises Failure if the id belongs to an application or a worker, and ClientError."""
     from ..client.rest import Refused
 
@@ -180,18 +202,18 @@ def _driver(client: Client, driver_id: str) -> dict[str, Any]:
         raise
 
 
-def status(argv: list[str]) -> int:
+def run_status_command(argv: list[str]) -> int:
     """Show one driver."""
-    options = parser("status", "Show the status and state history of a driver, and the end of its stderr if it failed.")
+    options = create_command_parser("status", "Show the status and state history of a driver, and the end of its stderr if it failed.")
     options.add_argument("id", metavar="DRIVER", help="driver id")
     options.add_argument(
         "--wait", action="store_true", help="wait for the driver to terminate; exit with code 0 if it is FINISHED, or else 1"
     )
     options.add_argument("--no-progress", action="store_true", help="omit the job's progress and link")
-    add_client(options, waits_for_driver=True)
+    add_connection_options(options, waits_for_driver=True)
     args = options.parse_args(argv)
     client = create_client(args)
-    row = _driver(client, args.id)
+    row = _query_driver(client, args.id)
     if args.wait:
         from ..client.rest import wait_until_ended
 
@@ -200,15 +222,15 @@ def status(argv: list[str]) -> int:
     if args.json:
         print_json(row)
     else:
-        from .progress_display import status_fields
+        from .progress_display import query_progress_fields
 
-        print(_details(row if args.no_progress else row | status_fields(client, args.id)), flush=True)
+        print(_format_driver_details(row if args.no_progress else row | query_progress_fields(client, args.id)), flush=True)
         _print_notices(row)
         _print_failure(client, row)
     return 0 if not args.wait or row["state"] == "FINISHED" else 1
 
 
-def _kill(client: Client, entity: str, give_up: bool) -> str:
+def _kill_driver_or_application(client: Client, entity: str, give_up: bool) -> str:
     """Kill the driver with this id or, if there is none, the application with this id.
 
     Id formats are configurable, so an id does not show whether it names a driver or an application. Raises Refused.
@@ -226,7 +248,7 @@ def _kill(client: Client, entity: str, give_up: bool) -> str:
             raise (no_driver if refusal.status == 404 else refusal) from None
 
 
-def _add_filters(options: argparse.ArgumentParser) -> argparse._ArgumentGroup:
+def _add_filter_options(options: argparse.ArgumentParser) -> argparse._ArgumentGroup:
     group = options.add_argument_group("filters")
     group.add_argument("--user", help="select the drivers and applications of this user")
     group.add_argument("--state", help="select entries in this state, such as SUBMITTED or RUNNING")
@@ -234,7 +256,7 @@ def _add_filters(options: argparse.ArgumentParser) -> argparse._ArgumentGroup:
     return group
 
 
-def _state(args: argparse.Namespace) -> str:
+def _parse_state_filter(args: argparse.Namespace) -> str:
     """Return the value of --state, or "". Raises UsageError."""
     from ..core.states import ApplicationState, DriverState, WorkerState
 
@@ -244,7 +266,9 @@ def _state(args: argparse.Namespace) -> str:
     return state
 
 
-def _matching(rows: Sequence[Mapping[str, Any]], args: argparse.Namespace, user_drivers: Collection[str] = ()) -> list[Mapping[str, Any]]:
+def _filter_rows(
+    rows: Sequence[Mapping[str, Any]], args: argparse.Namespace, user_drivers: Collection[str] = ()
+) -> list[Mapping[str, Any]]:
     """Return the rows that match all filters.
 
     An application also matches --user if its driver's id is in `user_drivers`.
@@ -254,25 +278,29 @@ def _matching(rows: Sequence[Mapping[str, Any]], args: argparse.Namespace, user_
         for row in rows
         if (not args.state or row.get("state") == args.state.upper())
         and (not args.queue or (row.get("queue") or "default") == args.queue)
-        and (not args.user or _user(row) == args.user or row.get("driver") in user_drivers)
+        and (not args.user or _row_user_name(row) == args.user or row.get("driver") in user_drivers)
     ]
 
 
-def _selected_ids(client: Client, args: argparse.Namespace) -> list[str]:
+def _select_ids_to_kill(client: Client, args: argparse.Namespace) -> list[str]:
     """Return the matching active drivers and client-mode applications. Waiting work comes first, so that it cannot take freed capacity."""
-    state = _state(args)
+    state = _parse_state_filter(args)
     if args.lost_attempts:
-        return [row["id"] for row in _matching(client.drivers(state), args) if row["state"] == "UNKNOWN" or row.get("unconfirmed_attempts")]
+        return [
+            row["id"] for row in _filter_rows(client.drivers(state), args) if row["state"] == "UNKNOWN" or row.get("unconfirmed_attempts")
+        ]
     rows = [*client.drivers(state), *(row for row in client.applications(state) if not row.get("driver"))]
-    active = [row for row in _matching(rows, args) if row["state"] not in ("FINISHED", "FAILED", "KILLED", "ERROR")]
+    active = [row for row in _filter_rows(rows, args) if row["state"] not in ("FINISHED", "FAILED", "KILLED", "ERROR")]
     return [row["id"] for row in sorted(active, key=lambda row: row["state"] in ("RUNNING", "UNKNOWN"))]
 
 
-def kill(argv: list[str]) -> int:
+def run_kill_command(argv: list[str]) -> int:
     """Kill drivers and applications."""
-    options = parser("kill", "Kill drivers or applications. `sparkd list` takes the same filters, and shows when they have terminated.")
+    options = create_command_parser(
+        "kill", "Kill drivers or applications. `sparkd list` takes the same filters, and shows when they have terminated."
+    )
     options.add_argument("ids", nargs="*", metavar="ID", help="driver or application id")
-    _add_filters(options)
+    _add_filter_options(options)
     lost = options.add_argument_group("lost attempts", "Use these options only if you know that the lost attempts are not running.")
     choice = lost.add_mutually_exclusive_group()
     choice.add_argument(
@@ -287,7 +315,7 @@ def kill(argv: list[str]) -> int:
         help="kill the driver, including a running attempt, and treat its attempts on unreachable workers as ended. "
         "The job runs again only if its current attempt is unreachable and a retry remains",
     )
-    add_client(options)
+    add_connection_options(options)
     args = options.parse_args(argv)
     filters = [value for value in (args.user, args.state, args.queue) if value is not None]
     if bool(args.ids) == bool(filters) or not all(filters):  # An empty shell variable must not widen the selection.
@@ -296,9 +324,11 @@ def kill(argv: list[str]) -> int:
     from ..client.rest import Refused
 
     answers, failed = {}, False
-    for entity in args.ids or _selected_ids(client, args):
+    for entity in args.ids or _select_ids_to_kill(client, args):
         try:
-            message = client.give_up_lost_attempts(entity) if args.lost_attempts else _kill(client, entity, args.give_up)
+            message = (
+                client.give_up_lost_attempts(entity) if args.lost_attempts else _kill_driver_or_application(client, entity, args.give_up)
+            )
             answers[entity] = {"ok": True, "message": message}
         except Refused as refusal:
             if refusal.status in (401, 403):
@@ -306,7 +336,7 @@ def kill(argv: list[str]) -> int:
             failed |= bool(args.ids) or refusal.status not in (404, 409)  # Selected work may have finished since the listing.
             answers[entity] = {"ok": False, "message": str(refusal)}
         if not args.json:
-            print(plain(f"{entity}: {answers[entity]['message']}"))
+            print(replace_control_characters(f"{entity}: {answers[entity]['message']}"))
     if args.json:
         print_json(answers)
     elif not answers:
@@ -314,18 +344,20 @@ def kill(argv: list[str]) -> int:
     return 1 if failed else 0
 
 
-def _parse_listing(argv: list[str]) -> argparse.Namespace:
+def _parse_list_arguments(argv: list[str]) -> argparse.Namespace:
     """Parse and validate the arguments of `sparkd list`. Raises UsageError."""
-    options = parser("list", "List jobs with their progress, schedules, or drivers, workers and applications.", LIST_EPILOG)
+    options = create_command_parser("list", "List jobs with their progress, schedules, or drivers, workers and applications.", LIST_EPILOG)
     about = "what to list (default: all, which means workers, drivers and applications)"
     choices = ("jobs", "schedules", "drivers", "workers", "applications", "all")
     options.add_argument("what", nargs="?", choices=choices, default="all", help=about)
-    filters = _add_filters(options)
+    filters = _add_filter_options(options)
     filters.add_argument("--name", metavar="TEXT", help="select the jobs whose names contain all words of TEXT, ignoring case and accents")
-    filters.add_argument("--last", type=count(0), metavar="N", help=f"number of completed jobs to show (default: {LAST_JOBS})")
-    add_client(options)
+    filters.add_argument(
+        "--last", type=integer_argument_type(0), metavar="N", help=f"number of completed jobs to show (default: {LAST_JOBS})"
+    )
+    add_connection_options(options)
     args: argparse.Namespace = options.parse_args(argv)
-    args.state = _state(args)
+    args.state = _parse_state_filter(args)
     if (args.user or args.queue) and args.what == "workers":
         raise UsageError("--user and --queue apply only to drivers and applications.")
     if (args.state or args.queue) and args.what == "schedules":
@@ -335,53 +367,53 @@ def _parse_listing(argv: list[str]) -> argparse.Namespace:
     return args
 
 
-def _list_entities(client: Client, args: argparse.Namespace) -> dict[str, list[Mapping[str, Any]]]:
+def _query_matching_rows(client: Client, args: argparse.Namespace) -> dict[str, list[Mapping[str, Any]]]:
     """Return the matching rows of each requested table."""
     tables = {}
     if args.what in ("workers", "all") and not (args.user or args.queue):
-        tables["workers"] = _matching(client.workers(), args)
+        tables["workers"] = _filter_rows(client.workers(), args)
     if args.what in ("drivers", "all"):
-        tables["drivers"] = _matching(client.drivers(args.state), args)
+        tables["drivers"] = _filter_rows(client.drivers(args.state), args)
     if args.what in ("applications", "all"):
         applications = client.applications(args.state)
         # An application's driver can be in a state other than --state.
-        user_drivers = {row["id"] for row in client.drivers() if _user(row) == args.user} if args.user else set()
-        tables["applications"] = _matching(applications, args, user_drivers)
+        user_drivers = {row["id"] for row in client.drivers() if _row_user_name(row) == args.user} if args.user else set()
+        tables["applications"] = _filter_rows(applications, args, user_drivers)
     return tables
 
 
-def listing(argv: list[str]) -> int:
+def run_list_command(argv: list[str]) -> int:
     """Show a table of jobs, or tables of drivers, applications and workers."""
-    args = _parse_listing(argv)
+    args = _parse_list_arguments(argv)
     client = create_client(args)
     if args.what == "jobs":
         from . import job_table
 
         last = LAST_JOBS if args.last is None else args.last
-        job_table.show(client, job_table.JobQuery(args.name or "", args.user or "", args.queue or "", args.state, last), args.json)
+        job_table.print_jobs(client, job_table.JobQuery(args.name or "", args.user or "", args.queue or "", args.state, last), args.json)
         return 0
     if args.what == "schedules":
-        from .schedule_management import show_list
+        from .schedule_management import print_schedules
 
-        show_list(client, args.user or "", args.json)
+        print_schedules(client, args.user or "", args.json)
         return 0
-    tables = _list_entities(client, args)
+    tables = _query_matching_rows(client, args)
     if args.json:
         print_json(tables if args.what == "all" else tables[args.what])
         return 0
-    formats = {"workers": _workers, "drivers": _drivers, "applications": _applications}
+    formats = {"workers": _format_worker_table, "drivers": _format_driver_table, "applications": _format_application_table}
     print("\n\n".join(formats[name](rows) if rows else f"no {name}" for name, rows in tables.items()))
     return 0
 
 
-def explain(argv: list[str]) -> int:
+def run_explain_command(argv: list[str]) -> int:
     """Explain the state of a driver, worker or application."""
-    options = parser("explain", "Explain the state of a driver, worker or application, and what it is waiting for.")
+    options = create_command_parser("explain", "Explain the state of a driver, worker or application, and what it is waiting for.")
     options.add_argument("id", metavar="ID", help="driver, worker or application id")
-    add_client(options)
+    add_connection_options(options)
     args = options.parse_args(argv)
     sentences = create_client(args).explain(args.id)
     if not sentences:
         raise Failure(f"no driver, worker or application has the id {args.id}")
-    print_json({"id": args.id, "sentences": sentences}) if args.json else print("\n".join(map(plain, sentences)))
+    print_json({"id": args.id, "sentences": sentences}) if args.json else print("\n".join(map(replace_control_characters, sentences)))
     return 0

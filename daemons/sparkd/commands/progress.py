@@ -25,7 +25,7 @@ EXECUTOR_POLL_S = 5.0
 LONG_MESSAGE = 160
 
 #: The states in which a driver can stay indefinitely without output.
-_WAITING = frozenset(state.value for state in DriverState if state.queued or state is DriverState.UNKNOWN)
+_WAITING = frozenset(state.value for state in DriverState if state.is_queued or state is DriverState.UNKNOWN)
 #: Matches the lines of the state history, which end an explanation.
 _HISTORY = re.compile(r".* UTC \d{4}: \S+ -> ")
 #: Matches the parts of an explanation that change while the reason stays the same: other work, numbers and ids.
@@ -34,7 +34,7 @@ _DETAILS = re.compile(r"^On these workers, .*|.* ahead of it .*|\S*\d\S*")
 _BREAK = re.compile(r"(?<=\.) (?=[A-Z0-9`])|(?<=;) ")
 
 
-def split_message(message: str, columns: int) -> list[str]:
+def split_long_message(message: str, columns: int) -> list[str]:
     """Split a long message into sentences and list items, and indent all lines but the first.
 
     Lines are also wrapped at a terminal's `columns`. With 0 columns they are not, so that a search in a log finds each phrase.
@@ -49,7 +49,7 @@ def split_message(message: str, columns: int) -> list[str]:
     return [line for part in parts for line in wrapper.wrap(part)]
 
 
-def _without_holders(warning: str, application: Mapping[str, Any]) -> str:
+def _truncate_after_executor_shortage(warning: str, application: Mapping[str, Any]) -> str:
     """Cut a warning after its sentence about missing executors, because the rest changes while other jobs start and finish."""
     if not application.get("executor_shortage"):
         return warning
@@ -72,17 +72,17 @@ class Progress:
         self._due_s = 0.0
         self._runs: dict[int, int] = {}  # Maps each attempt to its last reported run.
 
-    def show_state(self, state: str) -> None:
+    def report_state_change(self, state: str) -> None:
         """Report the state if it has changed. Raises ClientError if there is no leader."""
         if state != self.state:
             if self.state == "RUNNING":  # Report the last restart before the state that follows it.
                 self._due_s = 0.0
-                self.poll()
+                self.poll_driver_if_due()
             self.state, self._reason, self._interval_s = state, "", FIRST_EXPLAIN_S
             self._due_s = self._clock() + (FIRST_EXPLAIN_S if state in _WAITING else 0)
             self._report(f"{self._id} {state}")
 
-    def _show_restarts(self, row: Mapping[str, Any]) -> None:
+    def _report_restarts(self, row: Mapping[str, Any]) -> None:
         """Report the new restarts in a driver's status."""
         code = row.get("last_exit_code")
         for run in range(self._runs.get(row["attempt"], 1) + 1, row["runs"] + 1):
@@ -90,24 +90,24 @@ class Progress:
             last_exit = f", last exit code {code}" if code is not None and run == row["runs"] else ""
             self._report(f"{self._id} was restarted (run {run}{last_exit})")
 
-    def _show_warning(self, row: Mapping[str, Any]) -> None:
+    def _report_application_warning(self, row: Mapping[str, Any]) -> None:
         """Report a new warning about the driver's application. The submission has already reported a warning about the submitted size."""
         warning = row.get("warning", "") if row.get("applications") else ""
-        reason = _without_holders(warning, row.get("last_application") or {})
+        reason = _truncate_after_executor_shortage(warning, row.get("last_application") or {})
         if reason and reason != self._warning:
-            self._report_lines(f"sparkd submit: warning: {warning}")
+            self._report_wrapped_message(f"sparkd submit: warning: {warning}")
         self._warning = reason
 
-    def _report_lines(self, message: str) -> None:
-        for line in split_message(message, terminal_columns(sys.stderr)):
+    def _report_wrapped_message(self, message: str) -> None:
+        for line in split_long_message(message, terminal_columns(sys.stderr)):
             self._report(line)
 
-    def show_diagnosis(self, row: Mapping[str, Any]) -> None:
+    def report_new_warnings(self, row: Mapping[str, Any]) -> None:
         """Report a new warning about the driver's heap, a stream's checkpoint or a failed executor, and the driver's new notices."""
         self._warn_once(row.get("heap_warning", ""))
         self._warn_once(row.get("checkpoint_warning", ""))
         omitted = row.get("omitted_notices", 0) if row.get("ended_ms") else 0  # The number can grow until the driver ends.
-        for notice in diagnosis.notice_messages(row.get("notices", ()), omitted):
+        for notice in diagnosis.format_driver_notices(row.get("notices", ()), omitted):
             self._warn_once(notice)
         if row.get("state") != "FAILED":  # The closing lines of a failed driver have this message.
             self._warn_once(row.get("executor_failure", ""))
@@ -117,14 +117,14 @@ class Progress:
         if attempt != self._stderr_attempt:
             self._stderr_attempt = attempt
             self._stderr = diagnosis.StderrScanner()
-        self._stderr.feed(data)
+        self._stderr.scan_stderr_chunk(data)
         if data.endswith(b"\n"):  # A warning must not split a line of the driver's output.
             self._warn_once(self._stderr.cause)
 
-    def show_causes(self, row: Mapping[str, Any]) -> None:
+    def report_failure_causes(self, row: Mapping[str, Any]) -> None:
         """Repeat the causes after a driver has failed, because stack traces have usually followed the warnings."""
         if row["state"] == "FAILED" or row.get("timed_out"):
-            for message in diagnosis.combine(row.get("executor_failure", ""), self._stderr.cause, row.get("heaps_mb", {})):
+            for message in diagnosis.combine_failure_messages(row.get("executor_failure", ""), self._stderr.cause, row.get("heaps_mb", {})):
                 self._report(f"sparkd submit: {message}")
 
     def _warn_once(self, message: str) -> None:
@@ -132,7 +132,7 @@ class Progress:
             self._diagnosed.add(message)
             self._report(f"sparkd submit: warning: {message}")
 
-    def poll(self) -> None:
+    def poll_driver_if_due(self) -> None:
         """Query the leader if a check is due, and report what has changed. Raises ClientError if there is no leader."""
         if self._clock() < self._due_s:
             return
@@ -140,20 +140,20 @@ class Progress:
         self._due_s = self._clock() + self._interval_s
         with contextlib.suppress(Refused):  # These messages are optional, so a rejected request must not stop the output.
             if self.state in _WAITING:
-                self._show_reason()
+                self._report_waiting_reason()
                 return
             row = self._client.driver(self._id)
             if row["supervise"]:
                 self._due_s = self._clock() + RESTART_POLL_S
             elif row.get("applications"):
                 self._due_s = min(self._due_s, self._clock() + EXECUTOR_POLL_S)
-            self._show_restarts(row)
-            self._show_warning(row)
-            self.show_diagnosis(row)
+            self._report_restarts(row)
+            self._report_application_warning(row)
+            self.report_new_warnings(row)
 
-    def _show_reason(self) -> None:
+    def _report_waiting_reason(self) -> None:
         sentences = [sentence for sentence in self._client.explain(self._id) if not _HISTORY.match(sentence)]
         reason = "".join(_DETAILS.sub("", sentence) for sentence in sentences)
         if reason != self._reason and f" is {self.state}" in sentences[0]:  # The driver may have started since the last poll.
             self._reason = reason
-            self._report_lines(f"sparkd submit: {' '.join(sentences)}")
+            self._report_wrapped_message(f"sparkd submit: {' '.join(sentences)}")

@@ -7,7 +7,7 @@ import asyncio
 import pwd
 import signal
 
-from .common import CA_FILE_HELP, UsageError, add_patience, create_client, parser, print_stderr
+from .common import CA_FILE_HELP, UsageError, add_patience_option, create_client, create_command_parser, print_stderr
 
 EPILOG = """example:
   sparkd proxy --masters h1:6066,h2:6066 --token-file ~/.spark-token &
@@ -28,7 +28,7 @@ def _parse_account(text: str) -> int:
 
 def run(argv: list[str]) -> int:
     """Run the proxy until SIGINT or SIGTERM."""
-    options = parser(
+    options = create_command_parser(
         "proxy", "Forward REST requests to the leader and add the token, for clients without token support (spark-submit).", EPILOG
     )
     options.add_argument(
@@ -50,12 +50,12 @@ def run(argv: list[str]) -> int:
     accounts.add_argument("--allow-user", type=_parse_account, action="append", default=[], metavar="USER", help=about)
     about = "serve every client that can connect; required where the proxy cannot identify accounts, as on macOS"
     accounts.add_argument("--allow-all-users", action="store_true", help=about)
-    add_patience(options, "how long a request waits for a leader", 30.0)
+    add_patience_option(options, "how long a request waits for a leader", 30.0)
     args = options.parse_args(argv)
     from ..config.loader import is_loopback
-    from ..config.values import endpoint
+    from ..config.values import parse_endpoint
 
-    listen = endpoint(args.listen, 6066)
+    listen = parse_endpoint(args.listen, 6066)
     if listen is None or not is_loopback(listen[0]):
         raise UsageError(f"--listen {args.listen!r}: expected a loopback address and a port, such as 127.0.0.1:6066")
     client = create_client(args)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..core import schedule_records
-from .common import Failure, UsageError, count, parser, plain, print_json, print_stderr
+from .common import Failure, UsageError, create_command_parser, integer_argument_type, print_json, print_stderr, replace_control_characters
 from .epoch import NUMBER_MOST
 
 if TYPE_CHECKING:
@@ -32,11 +32,14 @@ Schedules are blocked until `sparkd schedule resume`. With --untouched, queued d
 
 def run(argv: list[str]) -> int:
     """Export, show or import a store's records."""
-    options = parser("records", "Back up or restore the state store that this host's master is configured to use.", EPILOG)
+    options = create_command_parser("records", "Back up or restore the state store that this host's master is configured to use.", EPILOG)
     options.add_argument("what", choices=("export", "show", "import"), help="write, summarize or restore a backup")
     options.add_argument("file", metavar="FILE", help="backup file, or - for standard output or input")
     options.add_argument(
-        "--keep", type=count(1), metavar="N", help="export: treat FILE as a directory, and keep N verified backups of each cluster id in it"
+        "--keep",
+        type=integer_argument_type(1),
+        metavar="N",
+        help="export: treat FILE as a directory, and keep N verified backups of each cluster id in it",
     )
     options.add_argument("--check", action="store_true", help="import: show the outcome without changing the state store")
     options.add_argument(
@@ -46,7 +49,11 @@ def run(argv: list[str]) -> int:
     )
     options.add_argument("--resume", action="store_true", help="import: succeed without a change if this backup is already restored")
     options.add_argument(
-        "--above", type=count(0, NUMBER_MOST), default=0, metavar="NUMBER", help="import: the highest epoch that a worker has seen"
+        "--above",
+        type=integer_argument_type(0, NUMBER_MOST),
+        default=0,
+        metavar="NUMBER",
+        help="import: the highest epoch that a worker has seen",
     )
     options.add_argument(
         "--ignore-application",
@@ -65,50 +72,54 @@ def run(argv: list[str]) -> int:
     if args.keep and (args.what != "export" or args.file == "-"):
         raise UsageError("--keep applies only to an export to a directory")
     if args.what == "show":
-        _show(_load(args.file), args.json)
+        _print_backup_summary(_load_backup(args.file), args.json)
         return 0
-    from ..config.loader import load_recovery
+    from ..config.loader import load_recovery_settings
 
-    settings = load_recovery(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
+    settings = load_recovery_settings(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
     from ..coordination import backup_io
-    from ..coordination.backup import missing_uploads, restored_from
-    from ..uploads.store import directory_of, stored_hashes
+    from ..coordination.backup import is_restored_from_backup, report_missing_uploads
+    from ..uploads.store import stored_hashes, uploads_directory
 
     if args.what == "export":
-        _export(settings, args.file, args.keep)
+        _export_backup(settings, args.file, args.keep)
         return 0
-    backup = _load(args.file)
+    backup = _load_backup(args.file)
     if args.untouched and backup.led:
         raise UsageError("--untouched: a leader was active during the export, so queued drivers may have run since. Omit this option")
-    before = backup_io.read(settings)
-    already_restored = args.resume and restored_from(before, backup)
-    outcome = ["this backup is already restored: the store is unchanged"] if already_restored else _import(settings, backup, before, args)
-    missing = missing_uploads(before if already_restored else backup, stored_hashes(directory_of(settings)))
-    _show(backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application, missing_uploads=missing)
+    before = backup_io.read_backup_from_store(settings)
+    already_restored = args.resume and is_restored_from_backup(before, backup)
+    outcome = (
+        ["this backup is already restored: the store is unchanged"] if already_restored else _import_backup(settings, backup, before, args)
+    )
+    missing = report_missing_uploads(before if already_restored else backup, stored_hashes(uploads_directory(settings)))
+    _print_backup_summary(
+        backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application, missing_uploads=missing
+    )
     if not args.json:
         print("\n".join(outcome + missing))
     return 0
 
 
-def _export(settings: RecoverySettings, name: str, keep: int | None) -> None:
+def _export_backup(settings: RecoverySettings, name: str, keep: int | None) -> None:
     """Write the store's records to the file `name`, or with `keep` to a new file in the directory `name`."""
     from ..coordination import backup_io, backup_rotation
 
-    backup = backup_io.read(settings)
+    backup = backup_io.read_backup_from_store(settings)
     if not backup.cluster_id:
         raise Failure("the state store contains no cluster, so no backup was written")
     if keep:
-        for line in backup_rotation.rotate(Path(name), backup, keep):
-            print_stderr(plain(line))
+        for line in backup_rotation.save_and_rotate_backups(Path(name), backup, keep):
+            print_stderr(replace_control_characters(line))
     else:
-        _save(backup, name)
+        _save_backup(backup, name)
 
 
-def _import(settings: RecoverySettings, backup: Backup, before: Backup, args: argparse.Namespace) -> list[str]:
+def _import_backup(settings: RecoverySettings, backup: Backup, before: Backup, args: argparse.Namespace) -> list[str]:
     """Replace the store's current records (`before`) with the backup, unless --check is set. Return a description of the outcome."""
     from ..coordination import backup_io
 
-    backup_io.check_overwritable(before, stopped=not args.check, cluster_id=backup.cluster_id, ignored=args.ignore_application)
+    backup_io.check_store_overwritable(before, stopped=not args.check, cluster_id=backup.cluster_id, ignored=args.ignore_application)
     last_epoch = max(args.above, before.number if before.cluster_id == backup.cluster_id else 0)
     if args.untouched and last_epoch > backup.number:
         raise UsageError(
@@ -118,17 +129,17 @@ def _import(settings: RecoverySettings, backup: Backup, before: Backup, args: ar
     kept = None
     if before.raws and not args.check:
         kept = settings.state_dir / f"replaced-{time.strftime('%Y%m%d%H%M%S')}.json"
-        _save(before, str(kept))
+        _save_backup(before, str(kept))
     if not args.check:
-        backup_io.write(settings, backup, args.untouched, last_epoch, args.ignore_application)
+        backup_io.restore_backup_to_store(settings, backup, args.untouched, last_epoch, args.ignore_application)
     previous = f"{len(before.raws)} records of cluster {before.cluster_id}, no unfinished work" if before.raws else "an empty state store"
     outcome = [f"{'would replace' if args.check else 'replaced'}: {previous}{f', saved to {kept}' if kept else ''}"]
-    if not args.untouched and any(schedule_records.kind_of(*key) == schedule_records.KIND for key in backup.raws):
+    if not args.untouched and any(schedule_records.effective_record_kind(*key) == schedule_records.KIND for key in backup.raws):
         outcome.append("a restored schedule starts no run until you run `sparkd schedule resume NAME`, or submit the schedule again")
     return [*outcome, "a leader is using this state store; stop all masters before the import"] if before.led and not args.json else outcome
 
 
-def _load(name: str) -> Backup:
+def _load_backup(name: str) -> Backup:
     """Read a backup. Raises Failure, OSError."""
     from ..coordination import backup
 
@@ -143,7 +154,7 @@ def _load(name: str) -> Backup:
         raise Failure(f"{'the input' if name == '-' else name}: {error}. Nothing was changed") from None
 
 
-def _save(found: Backup, name: str) -> None:
+def _save_backup(found: Backup, name: str) -> None:
     """Write a backup to a new file, or to stdout for "-". Raises Failure if the file exists, or OSError."""
     from ..coordination import backup
 
@@ -172,17 +183,17 @@ def _save(found: Backup, name: str) -> None:
     print_stderr(f"saved {len(found.raws)} records to {name}")
 
 
-def _show(found: Backup, as_json: bool, **more_fields: object) -> None:
+def _print_backup_summary(found: Backup, as_json: bool, **more_fields: object) -> None:
     from ..coordination import backup
 
     if as_json:
         fields = ("cluster_id", "number", "made_ms", "led", "mode")
-        alive = backup.active_ids(found.records())
+        alive = backup.active_record_ids(found.decoded_records())
         print_json(
             {name: getattr(found, name) for name in fields}
-            | {"records": len(found.raws), "living": alive, "summary": backup.summary(found)}
+            | {"records": len(found.raws), "living": alive, "summary": backup.format_summary(found)}
             | more_fields
         )
         return
-    for line in backup.summary(found):
-        print(plain(line))
+    for line in backup.format_summary(found):
+        print(replace_control_characters(line))

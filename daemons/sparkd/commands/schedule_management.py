@@ -8,7 +8,7 @@ from functools import partial
 
 from ..client.rest import Client
 from . import schedule_text as text
-from .common import UsageError, add_client, create_client, parser, plain, print_json
+from .common import UsageError, add_connection_options, create_client, create_command_parser, print_json, replace_control_characters
 
 ABOUT = "Show, pause, resume, delete, run or backfill a schedule. `sparkd submit --schedule` creates and updates schedules."
 EPILOG = """examples:
@@ -29,7 +29,7 @@ _OPTION_ACTIONS = {"for": "run", "failed": "run", "follow": "run", "wait": "run"
 
 def run(argv: list[str]) -> int:
     """Apply an action to one schedule."""
-    args = _parse(argv)
+    args = _parse_arguments(argv)
     if args.action == "run":
         from .schedule_runs import start_runs
 
@@ -51,8 +51,8 @@ def run(argv: list[str]) -> int:
     return 0
 
 
-def _parse(argv: list[str]) -> argparse.Namespace:
-    options = parser("schedule", ABOUT, EPILOG)
+def _parse_arguments(argv: list[str]) -> argparse.Namespace:
+    options = create_command_parser("schedule", ABOUT, EPILOG)
     options.add_argument("action", choices=("show", "pause", "resume", "delete", "run", "cancel"), help="what to do with the schedule")
     options.add_argument("name", metavar="NAME", help="name of the schedule")
     about = (
@@ -70,20 +70,20 @@ def _parse(argv: list[str]) -> argparse.Namespace:
     options.add_argument("--request", metavar="ID", help="cancel: only the runs of this request, which `show` lists (default: all)")
     about = "resume: after a leader's clock was ahead, let the occurrences that this leader has handled run again"
     options.add_argument("--rewind", action="store_true", help=about)
-    add_client(options, waits_for_driver=True)
+    add_connection_options(options, waits_for_driver=True)
     if argv[:1] == ["list"]:
         raise UsageError("to list the schedules, run `sparkd list schedules`")
     end = argv.index("--") if "--" in argv else len(argv)
     args: argparse.Namespace = options.parse_args(argv[:end])
     args.arguments = argv[end + 1 :]
-    _validate(args)
+    _validate_arguments(args)
     return args
 
 
-def _validate(args: argparse.Namespace) -> None:
-    from ..core.schedule_records import name_problem
+def _validate_arguments(args: argparse.Namespace) -> None:
+    from ..core.schedule_records import validate_schedule_name
 
-    if why := name_problem(args.name):
+    if why := validate_schedule_name(args.name):
         raise UsageError(why)
     for option, action in _OPTION_ACTIONS.items():
         value = getattr(args, option)
@@ -95,14 +95,14 @@ def _validate(args: argparse.Namespace) -> None:
         raise UsageError("the arguments after -- apply only to `sparkd schedule run`")
 
 
-def show_list(client: Client, user: str, as_json: bool) -> None:
+def print_schedules(client: Client, user: str, as_json: bool) -> None:
     """Print the schedules, or only those of one user."""
-    rows = [row for row in client.schedules() if not user or text.user(row) == user]
+    rows = [row for row in client.schedules() if not user or text.owner_or_submitter(row) == user]
     if as_json:
         print_json(rows)
     else:
-        _print_lines(text.describe_list(rows))
+        _print_lines(text.format_schedule_table(rows))
 
 
 def _print_lines(lines: Iterable[str]) -> None:
-    print("\n".join(map(plain, lines)))
+    print("\n".join(map(replace_control_characters, lines)))

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from functools import partial
 
 from ..client.rest import Cancelled, Client, ClientError, Unsupported, new_request_id
-from .common import FAILED, UsageError, create_client, print_json, report
-from .schedule_text import Row, format_run_count, is_active
+from .common import FAILED, UsageError, create_client, print_json, print_stderr_if_open
+from .schedule_text import Row, format_run_count, is_run_active
 
 #: Seconds between two requests for the state of queued runs.
 POLL_S = 0.5
@@ -19,7 +19,7 @@ def start_runs(args: argparse.Namespace) -> int:
     """Request the runs, and return the command's exit code."""
     if args.follow and args.json:
         raise UsageError("--follow and --json cannot be used together, because the driver's output goes to stdout; use --wait --json")
-    if args.follow and _selects_several(args):
+    if args.follow and _selects_several_runs(args):
         raise UsageError("--follow prints the output of a single run; to wait for a range or for --failed, pass --wait")
     request_id = new_request_id()
     if args.follow:
@@ -27,9 +27,9 @@ def start_runs(args: argparse.Namespace) -> int:
 
         return follow_driver(partial(create_client, args), partial(_start_single_run, args, request_id), request_id)
     client = create_client(args)
-    accepted = _request(client, args, request_id)
+    accepted = _request_runs(client, args, request_id)
     if args.wait:
-        return _wait(client, args, accepted)
+        return _wait_for_runs(client, args, accepted)
     if args.json:
         print_json(accepted)
     elif accepted["id"]:
@@ -37,38 +37,40 @@ def start_runs(args: argparse.Namespace) -> int:
     return 0
 
 
-def _selects_several(args: argparse.Namespace) -> bool:
+def _selects_several_runs(args: argparse.Namespace) -> bool:
     return args.failed or ".." in (getattr(args, "for") or "")
 
 
-def _request(client: Client, args: argparse.Namespace, request_id: str) -> Row:
+def _request_runs(client: Client, args: argparse.Namespace, request_id: str) -> Row:
     """Send the request, and report what the leader has started or queued."""
     send = partial(client.run_schedule, args.name, request_id, getattr(args, "for") or "")
     try:
         accepted = send(queue=True, failed=args.failed, arguments=args.arguments)
     except Unsupported:
-        if _selects_several(args) or args.arguments or args.wait:
+        if _selects_several_runs(args) or args.arguments or args.wait:
             raise
         accepted = send()  # A leader of 0.7.0 has no queue, but can start a single run.
     client.outlast_outages()
-    if accepted["id"] and not _selects_several(args):
-        report(f"sparkd schedule: Started {args.name} for {accepted['scheduled_time']}.")
+    if accepted["id"] and not _selects_several_runs(args):
+        print_stderr_if_open(f"sparkd schedule: Started {args.name} for {accepted['scheduled_time']}.")
     elif accepted["count"]:
         runs = f"{format_run_count(accepted['count'])} of {args.name}, starting with {accepted['scheduled_time']}"
-        report(f"sparkd schedule: Queued {runs}. To cancel, run: sparkd schedule cancel {args.name} --request {accepted['request']}")
+        print_stderr_if_open(
+            f"sparkd schedule: Queued {runs}. To cancel, run: sparkd schedule cancel {args.name} --request {accepted['request']}"
+        )
     else:
-        report(f"sparkd schedule: No run was queued, because {args.name} has no such failure without a queued or active run.")
+        print_stderr_if_open(f"sparkd schedule: No run was queued, because {args.name} has no such failure without a queued or active run.")
     if accepted["warning"]:
-        report(f"sparkd schedule: warning: {accepted['warning']}")
+        print_stderr_if_open(f"sparkd schedule: warning: {accepted['warning']}")
     return accepted
 
 
-def _runs_of(row: Row, accepted: Row) -> list[Row]:
+def _select_requested_runs(row: Row, accepted: Row) -> list[Row]:
     """Return the runs of a request that a schedule's history lists, oldest first."""
     return [run for run in reversed(row["runs"]) if run.get("request") == accepted["request"]]
 
 
-def _is_queued(row: Row, accepted: Row) -> bool:
+def _has_queued_runs(row: Row, accepted: Row) -> bool:
     """Return whether a request has queued runs. Raises ClientError if they cannot start."""
     is_queued = any(backfill["request"] == accepted["request"] for backfill in row.get("backfills", ()))
     if is_queued and row["state"] == "BLOCKED":
@@ -78,42 +80,44 @@ def _is_queued(row: Row, accepted: Row) -> bool:
 
 def _start_single_run(args: argparse.Namespace, request_id: str, client: Client, is_signalled: Callable[[], bool]) -> str:
     """Return the driver of a single run as soon as it exists. Raises Cancelled if a signal arrives while the run is queued."""
-    accepted = _request(client, args, request_id)
+    accepted = _request_runs(client, args, request_id)
     if accepted["id"]:
         return str(accepted["id"])
     reason = ""
     while True:
         is_cancelled = is_signalled()
         row = client.cancel_schedule_runs(args.name, accepted["request"]) if is_cancelled else client.schedule(args.name)
-        if runs := _runs_of(row, accepted):
+        if runs := _select_requested_runs(row, accepted):
             return str(runs[0]["driver_id"])
         if is_cancelled:
             raise Cancelled("the queued run was cancelled")
-        if not _is_queued(row, accepted):
+        if not _has_queued_runs(row, accepted):
             raise ClientError(f"The run for {accepted['scheduled_time']} was cancelled before it started.")
         if row["reason"] not in ("", reason):
             reason = row["reason"]
-            report(f"sparkd schedule: The run waits, because {reason}.")
+            print_stderr_if_open(f"sparkd schedule: The run waits, because {reason}.")
         time.sleep(POLL_S)
 
 
-def _wait(client: Client, args: argparse.Namespace, accepted: Row) -> int:
+def _wait_for_runs(client: Client, args: argparse.Namespace, accepted: Row) -> int:
     """Print the result of each run of a request, and return 0 only if all runs have succeeded."""
     ended: dict[str, Row] = {}
     reported_rejection = ""
     while True:
         row = client.schedule(args.name)
-        runs = _runs_of(row, accepted)
+        runs = _select_requested_runs(row, accepted)
         for run in runs:
-            if not is_active(run) and run["driver_id"] not in ended:
+            if not is_run_active(run) and run["driver_id"] not in ended:
                 ended[run["driver_id"]] = run
-                report(f"sparkd schedule: {len(ended)} of {accepted['count']}: {run['scheduled_time']} {run['state']} {run['driver_id']}")
-        if not _is_queued(row, accepted) and not any(map(is_active, runs)):
+                print_stderr_if_open(
+                    f"sparkd schedule: {len(ended)} of {accepted['count']}: {run['scheduled_time']} {run['state']} {run['driver_id']}"
+                )
+        if not _has_queued_runs(row, accepted) and not any(map(is_run_active, runs)):
             break
         for problem in row["problems"]:
             if problem["code"] == "schedule_rejected" and problem["message"] != reported_rejection:
                 reported_rejection = problem["message"]
-                report(f"sparkd schedule: warning: {problem['message']}; {problem['fix']}")
+                print_stderr_if_open(f"sparkd schedule: warning: {problem['message']}; {problem['fix']}")
         time.sleep(POLL_S)
     if args.json:
         print_json({**accepted, "runs": list(ended.values())})
@@ -122,6 +126,10 @@ def _wait(client: Client, args: argparse.Namespace, accepted: Row) -> int:
         return 0
     if len(ended) < accepted["count"]:
         missing = format_run_count(accepted["count"] - len(ended))
-        report(f"sparkd schedule: There is no result for {missing}, which may have been cancelled or dropped from the history.")
-    report(f"sparkd schedule: {succeeded} of {format_run_count(accepted['count'])} succeeded. See `sparkd schedule show {args.name}`.")
+        print_stderr_if_open(
+            f"sparkd schedule: There is no result for {missing}, which may have been cancelled or dropped from the history."
+        )
+    print_stderr_if_open(
+        f"sparkd schedule: {succeeded} of {format_run_count(accepted['count'])} succeeded. See `sparkd schedule show {args.name}`."
+    )
     return FAILED

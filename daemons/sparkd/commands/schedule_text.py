@@ -8,45 +8,56 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..core.submitter import user_of
-from ..http.ui.formatting import span, weekday
-from .common import local_time, table
+from ..core.submitter import parse_submitter_name
+from ..http.ui.formatting import format_duration, format_weekday
+from .common import format_local_time, format_table
 
 Row = Mapping[str, Any]
 
 
-def with_weekday(time: str) -> str:
+def prefix_with_weekday(time: str) -> str:
     """Return a time in RFC 3339 format after its weekday."""
-    return f"{weekday(time)} {time}"
+    return f"{format_weekday(time)} {time}"
 
 
-def user(row: Row) -> str:
+def owner_or_submitter(row: Row) -> str:
     """Return a schedule's owner, or without separate users its submitter."""
-    return str(row["owner"] or user_of(row["submitted_by"]))
+    return str(row["owner"] or parse_submitter_name(row["submitted_by"]))
 
 
-def describe_list(rows: Sequence[Row]) -> list[str]:
+def format_schedule_table(rows: Sequence[Row]) -> list[str]:
     """Return a table of schedules, followed by their notes."""
     if not rows:
         return ["no schedules"]
     head = ("SCHEDULE", "USER", "EXPRESSION", "TIME ZONE", "STATE", "NEXT RUN", "LAST RESULT")
-    cells = [(row["name"], user(row), row["cron"], row["time_zone"], row["state"], _next_time(row), _last_result(row)) for row in rows]
-    lines = table(head, cells).splitlines()
+    cells = [
+        (
+            row["name"],
+            owner_or_submitter(row),
+            row["cron"],
+            row["time_zone"],
+            row["state"],
+            _format_next_run_time(row),
+            _format_last_result(row),
+        )
+        for row in rows
+    ]
+    lines = format_table(head, cells).splitlines()
     for row in rows:
-        lines += _notes(row)
+        lines += _format_schedule_notes(row)
     return lines
 
 
-def _next_time(row: Row) -> str:
-    return with_weekday(row["next_times"][0]) if row["next_times"] else ""
+def _format_next_run_time(row: Row) -> str:
+    return prefix_with_weekday(row["next_times"][0]) if row["next_times"] else ""
 
 
-def _last_result(row: Row) -> str:
+def _format_last_result(row: Row) -> str:
     last = row["last_run"]
     return f"{last['state']} ({last['scheduled_time']})" if last else ""
 
 
-def _notes(row: Row) -> list[str]:
+def _format_schedule_notes(row: Row) -> list[str]:
     """Return a schedule's problems, failures and backfills, and the reason for a wait unless a problem includes it."""
     notes = [f"{problem['message']}; {problem['fix']}" for problem in row["problems"]]
     notes += row.get("notes", ())
@@ -60,7 +71,7 @@ def _notes(row: Row) -> list[str]:
 def _describe_backfill(name: str, backfill: Row) -> str:
     times = backfill["next_time"] if backfill["queued"] == 1 else f"{backfill['next_time']} to {backfill['last_time']}"
     progress = f"{backfill['started']} of {backfill['started'] + backfill['queued']} started"
-    origin = f"request {backfill['request']} by {user_of(backfill['submitted_by']) or 'an unnamed client'}"
+    origin = f"request {backfill['request']} by {parse_submitter_name(backfill['submitted_by']) or 'an unnamed client'}"
     return f"the schedule {name} has {format_run_count(backfill['queued'], 'queued ')} for {times} ({progress}, {origin})"
 
 
@@ -71,7 +82,7 @@ def format_run_count(count: int, adjective: str = "") -> str:
 
 def describe_details(row: Row) -> list[str]:
     """Return a schedule's fields, its submission, its notes and its history."""
-    from ..schedules.submission import format_option
+    from ..schedules.submission import format_cli_option
 
     settings = row.get("settings", {})
     fields = {
@@ -79,33 +90,42 @@ def describe_details(row: Row) -> list[str]:
         "state": row["state"],
         "expression": row["cron"],
         "time zone": row["time_zone"],
-        "options": "" if settings else " ".join(" ".join(format_option(*option)) for option in row["options"].items()),
+        "options": "" if settings else " ".join(" ".join(format_cli_option(*option)) for option in row["options"].items()),
         "version": row.get("version", ""),
         "notify": row.get("notify", ""),
         "owner": row["owner"],
         "submitted by": row["submitted_by"],
-        "submitted": local_time(row["deployed_ms"]),
-        "next runs": ", ".join(map(with_weekday, row["next_times"])),
-        "last success": local_time(row["last_success_ms"]),
+        "submitted": format_local_time(row["deployed_ms"]),
+        "next runs": ", ".join(map(prefix_with_weekday, row["next_times"])),
+        "last success": format_local_time(row["last_success_ms"]),
     }
     width = max(map(len, fields))
     lines = [f"{name.ljust(width)}  {value}" for name, value in fields.items() if value]
     if settings:
         lines += ["", "Submission:", *(f"  {name}: {text}" for name, text in settings.items())]
-    if notes := _notes(row):
+    if notes := _format_schedule_notes(row):
         lines += ["", *notes]
     head = ("SCHEDULED TIME", "RESULT", "DRIVER", "ENDED (LOCAL TIME)", "DURATION", "PEAK MEMORY", "VERSION", "NOTE")
-    runs = table(head, [_run_cells(run) for run in row["runs"]]) if row["runs"] else "no runs"
+    runs = format_table(head, [_format_run_cells(run) for run in row["runs"]]) if row["runs"] else "no runs"
     return [*lines, "", *runs.splitlines()]
 
 
-def _run_cells(run: Row) -> tuple[str, ...]:
-    duration = "" if run.get("duration_ms") is None else span(run["duration_ms"])
-    ended = local_time(run["ended_ms"])
-    return run["scheduled_time"], run["state"], run["driver_id"], ended, duration, _peaks(run), run.get("version", ""), _remark(run)
+def _format_run_cells(run: Row) -> tuple[str, ...]:
+    duration = "" if run.get("duration_ms") is None else format_duration(run["duration_ms"])
+    ended = format_local_time(run["ended_ms"])
+    return (
+        run["scheduled_time"],
+        run["state"],
+        run["driver_id"],
+        ended,
+        duration,
+        _format_peak_memory(run),
+        run.get("version", ""),
+        _format_run_note(run),
+    )
 
 
-def _peaks(run: Row) -> str:
+def _format_peak_memory(run: Row) -> str:
     peaks = []
     for process in ("driver", "executor"):
         if peak := run.get(f"{process}_memory"):
@@ -114,19 +134,19 @@ def _peaks(run: Row) -> str:
     return ", ".join(peaks)
 
 
-def _remark(run: Row) -> str:
+def _format_run_note(run: Row) -> str:
     if run["first_missed_time"]:
         return f"all occurrences since {run['first_missed_time']}"
     return "started manually" if run["manual"] else ""
 
 
-def is_active(run: Row) -> bool:
+def is_run_active(run: Row) -> bool:
     """Return whether a run's driver has not ended yet."""
     return bool(run["driver_id"]) and run["ended_ms"] is None and run["state"] != "UNKNOWN"
 
 
 def _describe_active_runs(row: Row) -> list[str]:
-    active = [run["driver_id"] for run in row["runs"] if is_active(run)]
+    active = [run["driver_id"] for run in row["runs"] if is_run_active(run)]
     return [f"The run {driver_id} continues. To stop it, run: sparkd kill {driver_id}" for driver_id in active]
 
 
@@ -145,7 +165,7 @@ def describe_cancellation(row: Row) -> list[str]:
 
 def describe_resumption(row: Row) -> list[str]:
     """Return the result of a resumption."""
-    lines = [f"The schedule {row['name']} is active. Its next run is on {_next_time(row)}.", *describe_past_occurrences(row)]
+    lines = [f"The schedule {row['name']} is active. Its next run is on {_format_next_run_time(row)}.", *describe_past_occurrences(row)]
     return [*lines, row["warning"]] if row["warning"] else lines
 
 

@@ -6,7 +6,16 @@ import json
 from pathlib import Path
 from typing import Any
 
-from .common import Failure, UsageError, add_client, create_client, parser, plain, print_json, table
+from .common import (
+    Failure,
+    UsageError,
+    add_connection_options,
+    create_client,
+    create_command_parser,
+    format_table,
+    print_json,
+    replace_control_characters,
+)
 
 
 def _leader_pid(path: Path, token_file: str, ca_file: str) -> int:
@@ -29,7 +38,9 @@ def _leader_pid(path: Path, token_file: str, ca_file: str) -> int:
 
 def run(argv: list[str]) -> int:
     """Print the status of the masters, the contents of the state store (--store), or the leader's PID (--leader-pid)."""
-    options = parser("state", "Show each master's status and a cluster summary. This command also works when there is no leader.")
+    options = create_command_parser(
+        "state", "Show each master's status and a cluster summary. This command also works when there is no leader."
+    )
     options.add_argument(
         "--leader-pid", default="", metavar="CLUSTER.JSON", help="print only the PID of the leader in a `sparkd up` cluster"
     )
@@ -37,13 +48,13 @@ def run(argv: list[str]) -> int:
     options.add_argument(
         "--properties-file", default="", metavar="FILE", help="with --store: read Spark properties from FILE, not spark-defaults.conf"
     )
-    add_client(options)
+    add_connection_options(options)
     args = options.parse_args(argv)
     if args.leader_pid:
         print(_leader_pid(Path(args.leader_pid), args.token_file, args.ca_file))
         return 0
     if args.store:
-        return _store(args.json, args.properties_file)
+        return _print_store_contents(args.json, args.properties_file)
     client = create_client(args)
     found = client.each("/state")
     if args.json:
@@ -51,11 +62,11 @@ def run(argv: list[str]) -> int:
             {f"{host}:{port}": {"error": answer} if isinstance(answer, str) else answer.body for (host, port), answer in found.items()}
         )
     else:
-        _show(found)
+        _print_cluster_state(found)
     return 0 if any(not isinstance(answer, str) and answer.status == 200 for answer in found.values()) else 1
 
 
-def _show(found: Any) -> None:
+def _print_cluster_state(found: Any) -> None:
     rows: list[tuple[object, ...]] = []
     leading = None
     for (host, port), answer in found.items():
@@ -75,7 +86,7 @@ def _show(found: Any) -> None:
         rows.append((f"{host}:{port}", body.get("status"), epoch.get("number", ""), leader.get("url", "unknown"), note))
         if body.get("status") == "ALIVE":
             leading = body
-    print(table(("MASTER", "STATUS", "EPOCH", "LEADER", "NOTE"), rows))
+    print(format_table(("MASTER", "STATUS", "EPOCH", "LEADER", "NOTE"), rows))
     if leading is None:
         print("\nno master is ALIVE")
         return
@@ -83,21 +94,21 @@ def _show(found: Any) -> None:
     print()
     for kind in ("workers", "drivers", "applications"):
         states = counts.get(kind) or {}
-        print(f"{kind.ljust(13)}{', '.join(f'{number} {plain(state)}' for state, number in states.items()) or 'none'}")
+        print(f"{kind.ljust(13)}{', '.join(f'{number} {replace_control_characters(state)}' for state, number in states.items()) or 'none'}")
     if counts.get("workers_set_aside"):
         print(f"{'excluded'.ljust(13)}{counts['workers_set_aside']} worker(s); run `sparkd list workers` for the reasons")
     print(f"{'cores'.ljust(13)}{counts.get('cores_used', 0)} of {counts.get('cores', 0)} used")
     print(f"{'memory'.ljust(13)}{counts.get('memory_used_mb', 0)} of {counts.get('memory_mb', 0)} MiB used")
     for item in leading.get("set_aside") or []:
-        print(plain(f"quarantined: {item.get('kind')} {item.get('id')}: {item.get('why')} ({item.get('where')})"))
+        print(replace_control_characters(f"quarantined: {item.get('kind')} {item.get('id')}: {item.get('why')} ({item.get('where')})"))
 
 
-def _store(as_json: bool, properties_file: str) -> int:
+def _print_store_contents(as_json: bool, properties_file: str) -> int:
     import os
 
-    from ..config.loader import load_recovery
+    from ..config.loader import load_recovery_settings
     from ..coordination import inspect
 
-    state = inspect.read(load_recovery(["--properties-file", properties_file] if properties_file else [], os.environ))
-    print_json(state) if as_json else print(inspect.render(state))
+    state = inspect.read_store_state(load_recovery_settings(["--properties-file", properties_file] if properties_file else [], os.environ))
+    print_json(state) if as_json else print(inspect.format_store_state(state))
     return 0

@@ -10,7 +10,7 @@ import unicodedata
 from collections.abc import Iterator
 from typing import Any, TextIO, cast
 
-from .common import plain
+from .common import replace_control_characters
 
 #: Moves the cursor to the first column, and erases the line.
 ERASE = "\r\x1b[K"
@@ -28,7 +28,7 @@ def terminal_columns(stream: TextIO) -> int:
         return 0
 
 
-def _truncate(text: str, columns: int) -> str:
+def _truncate_to_columns(text: str, columns: int) -> str:
     used = 0
     for index, letter in enumerate(text):
         used += 2 if unicodedata.east_asian_width(letter) in ("W", "F") else 1
@@ -65,7 +65,7 @@ class StatusLine:
             self._stdout_is_stderr = os.path.sameopenfile(sys.stdout.fileno(), self._stderr.fileno())
 
     @contextlib.contextmanager
-    def active(self) -> Iterator[None]:
+    def erase_before_messages(self) -> Iterator[None]:
         """Erase the line before each message that a block prints to sys.stderr, and at the end of the block."""
         try:
             with contextlib.redirect_stderr(cast(TextIO, _MessageStream(self._stderr, self))):
@@ -73,7 +73,7 @@ class StatusLine:
         finally:
             self.erase()
 
-    def before_output(self, stream: str, data: bytes) -> None:
+    def prepare_for_output(self, stream: str, data: bytes) -> None:
         """Prepare for `data`, which is about to be written to "stdout" or "stderr"."""
         if not data:
             return
@@ -84,15 +84,15 @@ class StatusLine:
     def draw(self, text: str) -> None:
         """Replace the line, unless that would overwrite the job's output or a shell's prompt."""
         if self.at_line_start:
-            encodable = plain(text).encode(self._stderr.encoding, "replace").decode(self._stderr.encoding)
+            encodable = replace_control_characters(text).encode(self._stderr.encoding, "replace").decode(self._stderr.encoding)
             # A wrapped line cannot be erased, and the terminal needs two more columns to echo ^C.
-            self._replace(_truncate(encodable, terminal_columns(self._stderr) - 3))
+            self._replace_line(_truncate_to_columns(encodable, terminal_columns(self._stderr) - 3))
 
     def erase(self) -> None:
         """Erase the line if it is visible. This takes no lock, so a signal handler may call it."""
-        self._replace("")
+        self._replace_line("")
 
-    def _replace(self, text: str) -> None:
+    def _replace_line(self, text: str) -> None:
         if _is_background_job(self._stderr):
             self._drawn = ""  # The shell's prompt is now below the line.
             return
@@ -111,7 +111,7 @@ class _MessageStream:
         self._line = line
 
     def write(self, text: str) -> int:
-        self._line.before_output("stderr", text.encode(errors="replace"))
+        self._line.prepare_for_output("stderr", text.encode(errors="replace"))
         return self._stream.write(text)
 
     def __getattr__(self, name: str) -> Any:

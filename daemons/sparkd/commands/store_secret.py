@@ -7,12 +7,12 @@ import os
 from pathlib import Path
 
 from ..config import files
-from ..config.loader import load_recovery
+from ..config.loader import load_recovery_settings
 from ..coordination.zookeeper import setup
 from ..coordination.zookeeper.client import Bridge
 from ..coordination.zookeeper.layout import StoreLocation
 from ..coordination.zookeeper.short_session import run_in_session
-from .common import UsageError, add_patience, parser
+from .common import UsageError, add_patience_option, create_command_parser
 
 EPILOG = """site.yml runs this command when it turns security on. Without Ansible:
   1. Stop all masters. ZooKeeper must keep running.
@@ -23,21 +23,23 @@ EPILOG = """site.yml runs this command when it turns security on. Without Ansibl
 
 def run(argv: list[str]) -> int:
     """Give the configured secret access to the store, and then remove the old secret's access."""
-    options = parser("retire-store-secret", "Switch the state store's ACLs from an old ZooKeeper secret to the current one.", EPILOG)
+    options = create_command_parser(
+        "retire-store-secret", "Switch the state store's ACLs from an old ZooKeeper secret to the current one.", EPILOG
+    )
     options.add_argument("old_secret_file", metavar="FILE", help="the file with the old secret")
     options.add_argument("--properties-file", default="", metavar="FILE", help="read Spark properties from FILE, not spark-defaults.conf")
-    add_patience(options, "how long to wait for ZooKeeper", 30.0)
+    add_patience_option(options, "how long to wait for ZooKeeper", 30.0)
     args = options.parse_args(argv)
-    settings = load_recovery(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
+    settings = load_recovery_settings(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
     if settings.mode != "ZOOKEEPER" or not settings.zookeeper_secret:
         raise UsageError("this command needs spark.deploy.recoveryMode=ZOOKEEPER, and the new secret in spark.sparkd.zookeeper.secretFile")
     try:
-        old_secret = files.secret(Path(args.old_secret_file)).decode()
+        old_secret = files.read_secret(Path(args.old_secret_file)).decode()
     except (files.FileProblem, UnicodeDecodeError) as error:
         raise UsageError(f"the old secret in {args.old_secret_file} cannot be read: {error}") from None
 
     async def admit_both_secrets(bridge: Bridge, location: StoreLocation) -> None:
-        await bridge.add_secret(old_secret)
+        await bridge.add_auth_secret(old_secret)
         await _apply_acl(bridge, location)
 
     # An ACL admits every secret of the session that sets it, so only a second session can remove the old secret.
@@ -49,5 +51,5 @@ def run(argv: list[str]) -> int:
 
 async def _apply_acl(bridge: Bridge, location: StoreLocation) -> None:
     # A store that has never had a master has no nodes.
-    if await bridge.exists(location.base):
-        await setup.secure(bridge, location)
+    if await bridge.stat_if_exists(location.base):
+        await setup.apply_acl_to_store(bridge, location)

@@ -7,14 +7,14 @@ import secrets
 import time
 from pathlib import Path
 
-from ..config.files import FileProblem, secret
+from ..config.files import FileProblem, read_secret
 from ..config.security_keys import SEPARATE_USERS, USERS_FILE
 from ..config.users import UsersFile
-from ..config.values import token_key
+from ..config.values import parse_token_key
 from ..core.ownership import User
-from ..core.user_tokens import KID_PREFIX, user_key
+from ..core.user_tokens import KID_PREFIX, derive_user_signing_key
 from ..http.security.auth import METRICS_SCOPE, NAME_LIMIT, Role, sign
-from .common import UsageError, parser, print_stderr, seconds
+from .common import UsageError, create_command_parser, parse_duration_s, print_stderr
 
 KEY_SETTING = "spark.sparkd.rest.keyFile"
 EPILOG = """example, as root on a master:
@@ -25,7 +25,7 @@ EPILOG = """example, as root on a master:
 
 def run(argv: list[str]) -> int:
     """Print a signed token."""
-    options = parser("token", "Create a bearer token for the REST API and the web UI.", EPILOG)
+    options = create_command_parser("token", "Create a bearer token for the REST API and the web UI.", EPILOG)
     options.add_argument("--subject", required=True, metavar="NAME", help="name of the user or program that will use the token")
     options.add_argument(
         "--role",
@@ -34,7 +34,7 @@ def run(argv: list[str]) -> int:
     )
     options.add_argument("--scope", choices=[METRICS_SCOPE], help="restrict a viewer to the metrics, for Prometheus")
     options.add_argument(
-        "--lifetime", type=seconds, default="90d", metavar="TIME", help="validity period, or 0 for no limit (default: 90d)"
+        "--lifetime", type=parse_duration_s, default="90d", metavar="TIME", help="validity period, or 0 for no limit (default: 90d)"
     )
     options.add_argument(
         "--key-file", default="", metavar="FILE", help=f"file with the signing key (default: {KEY_SETTING}, or SPARKD_TOKEN_FILE)"
@@ -42,7 +42,7 @@ def run(argv: list[str]) -> int:
     args = options.parse_args(argv)
     if not 0 < len(args.subject) <= NAME_LIMIT or not args.subject.isprintable():
         raise UsageError(f"--subject {args.subject!r}: expected a name of at most {NAME_LIMIT} printable characters")
-    user = _listed_user(args.subject)
+    user = _find_listed_user(args.subject)
     role = args.role or (user.role if user and not args.scope else Role.VIEWER)
     if user is None and role == Role.SUBMITTER:
         raise UsageError(f"--role submitter: {args.subject} is not a user; set spark_separate_users and add it to spark_web_users")
@@ -53,40 +53,40 @@ def run(argv: list[str]) -> int:
     issued, token_id = round(time.time(), 3), secrets.token_hex(12)
     expiry = {"exp": int(issued) + max(1, int(args.lifetime))} if args.lifetime else {}
     scope = {"scope": args.scope} if args.scope else {}
-    claims, key = {"sub": args.subject, "role": role, "jti": token_id, "iat": issued, **scope, **expiry}, _signing_key(args.key_file)
-    print(sign(claims, user_key(key, user), KID_PREFIX + user.name) if user else sign(claims, key))
+    claims, key = {"sub": args.subject, "role": role, "jti": token_id, "iat": issued, **scope, **expiry}, _read_signing_key(args.key_file)
+    print(sign(claims, derive_user_signing_key(key, user), KID_PREFIX + user.name) if user else sign(claims, key))
     print_stderr(f"To revoke this token, run: sparkd revoke --id {token_id}")
     return 0
 
 
-def _listed_user(name: str) -> User | None:
+def _find_listed_user(name: str) -> User | None:
     """Return the user of this name if the master has separate users. Raises UsageError."""
-    if not _configured(SEPARATE_USERS):
+    if not _read_master_setting(SEPARATE_USERS):
         return None
-    if not os.access(path := _configured(USERS_FILE), os.R_OK):
+    if not os.access(path := _read_master_setting(USERS_FILE), os.R_OK):
         raise UsageError(f"cannot read {path}; run this command as root on a master")
-    listed = UsersFile(Path(path)).current()
-    return listed.users.get(listed.stored_name(name))
+    listed = UsersFile(Path(path)).current_users()
+    return listed.users.get(listed.canonical_user_name(name))
 
 
-def _configured(key: str) -> str:
+def _read_master_setting(key: str) -> str:
     """Return a value of the master's configuration, or "" if it is not set or the configuration cannot be read."""
-    from ..config.loader import ConfigError, gather
+    from ..config.loader import ConfigError, read_daemon_config
 
     try:
-        return str(gather("master", [], os.environ).value(key) or "")
+        return str(read_daemon_config("master", [], os.environ).parsed_value(key) or "")
     except ConfigError:
         return ""
 
 
-def _signing_key(key_file: str) -> bytes:
+def _read_signing_key(key_file: str) -> bytes:
     """Read the signing key. Raises UsageError."""
     advice = "run this command as root on a master, or pass the signing key with --key-file"
-    path = key_file or _configured(KEY_SETTING) or os.environ.get("SPARKD_TOKEN_FILE", "")
+    path = key_file or _read_master_setting(KEY_SETTING) or os.environ.get("SPARKD_TOKEN_FILE", "")
     if not path:
         raise UsageError(f"no signing key is configured; {advice}")
     try:
-        return token_key("".join(secret(Path(path)).decode("ascii", "replace").split()))
+        return parse_token_key("".join(read_secret(Path(path)).decode("ascii", "replace").split()))
     except FileProblem as error:
         raise UsageError(f"{error}; {advice}") from None
     except ValueError:

@@ -11,7 +11,7 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from .common import Failure, UsageError, count, parser, program, seconds, table
+from .common import Failure, UsageError, create_command_parser, format_table, integer_argument_type, parse_duration_s, sparkd_command_name
 
 EPILOG = """The cluster uses the default ports (7077, 8080, 6066, 2181, ...) if they are free, and other free ports if not.
 DIR/cluster.json lists the processes and their addresses, and their logs are in DIR/*/*.log.
@@ -32,15 +32,15 @@ def require_linux() -> None:
         )
 
 
-def _shape(args: Any) -> Shape:
-    from ..config.values import memory_mb
+def _parse_cluster_shape(args: Any) -> Shape:
+    from ..config.values import parse_memory_mb
     from ..up import Shape, UpError
 
     recovery: Recovery = args.recovery or ("zookeeper" if args.masters > 1 or args.zookeeper else "none")
     if args.zookeeper and recovery != "zookeeper":
         raise UsageError(f"--zookeeper {args.zookeeper} and --recovery {recovery} cannot be used together")
     try:
-        memory = memory_mb(args.worker_memory)
+        memory = parse_memory_mb(args.worker_memory)
     except ValueError as error:
         raise UsageError(f"--worker-memory {args.worker_memory!r}: {error}") from None
     properties = {}
@@ -66,7 +66,7 @@ def _shape(args: Any) -> Shape:
     return shape
 
 
-def _directory(text: str) -> Path:
+def _select_or_create_directory(text: str) -> Path:
     if text:
         return Path(text)
     import tempfile
@@ -74,15 +74,15 @@ def _directory(text: str) -> Path:
     return Path(tempfile.mkdtemp(prefix="sparkd-up-"))
 
 
-def describe(cluster: Any, own_directory: bool) -> str:
+def describe_cluster(cluster: Any, own_directory: bool) -> str:
     """Return the cluster's addresses and files, and commands to try."""
     rows = [
         (m.name, f"spark://127.0.0.1:{m.port}", f"http://127.0.0.1:{m.web}", f"http://127.0.0.1:{m.rest}") for m in cluster.ports.masters
     ]
     rows += [(w.name, "", f"http://127.0.0.1:{w.web}", "") for w in cluster.ports.workers]
-    sparkd = program()
+    sparkd = sparkd_command_name()
     rest = ",".join(f"{host}:{port}" for host, port in cluster.rest)
-    lines = [table(("", "MASTER URL", "WEB UI", "REST"), rows), ""]
+    lines = [format_table(("", "MASTER URL", "WEB UI", "REST"), rows), ""]
     if cluster.zookeeper:
         lines.append(f"ZooKeeper  {cluster.zookeeper}")
     lines.append(f"files      {cluster.directory}{'  (removed on exit)' if own_directory else ''}")
@@ -107,13 +107,13 @@ class EventPrinter:
         self._lock = threading.Lock()
         self._began = time.monotonic()
 
-    def emit(self, text: str) -> None:
+    def print_event(self, text: str) -> None:
         """Print an event."""
         with self._lock:
             print(f"[{time.monotonic() - self._began:7.2f} s] {text}", flush=True)
 
 
-def watch(cluster: Any, emit: Any, stop: threading.Event) -> None:
+def watch_master_statuses(cluster: Any, emit: Any, stop: threading.Event) -> None:
     """Poll the masters and report each status change until `stop` is set."""
     before: dict[str, str] = {}
     while not stop.wait(EVERY_S):
@@ -129,18 +129,20 @@ def watch(cluster: Any, emit: Any, stop: threading.Event) -> None:
             before[master.name] = status
 
 
-def _counted(number: int, name: str) -> str:
+def _format_count_with_noun(number: int, name: str) -> str:
     return f"{number} {name}{'' if number == 1 else 's'}"
 
 
 def run(argv: list[str]) -> int:
     """Run the cluster until SIGINT or SIGTERM."""
-    options = parser(
+    options = create_command_parser(
         "up", "Run ZooKeeper servers, masters and workers on loopback, without root. Press Ctrl-C to stop the cluster.", EPILOG
     )
-    options.add_argument("--masters", type=count(1, 9), default=2, help="number of masters (default: 2)")
-    options.add_argument("--workers", type=count(0, 64), default=2, help="number of workers (default: 2)")
-    options.add_argument("--zookeeper", type=count(1, 7), default=0, metavar="SERVERS", help="number of ZooKeeper servers (default: 3)")
+    options.add_argument("--masters", type=integer_argument_type(1, 9), default=2, help="number of masters (default: 2)")
+    options.add_argument("--workers", type=integer_argument_type(0, 64), default=2, help="number of workers (default: 2)")
+    options.add_argument(
+        "--zookeeper", type=integer_argument_type(1, 7), default=0, metavar="SERVERS", help="number of ZooKeeper servers (default: 3)"
+    )
     options.add_argument(
         "--recovery",
         choices=("zookeeper", "filesystem", "none"),
@@ -149,11 +151,14 @@ def run(argv: list[str]) -> int:
     )
     options.add_argument("--dir", default="", help="directory for state and logs, kept for later runs (default: a temporary directory)")
     options.add_argument(
-        "--base-port", type=count(1024, 65000), metavar="N", help="allocate ports starting at N instead of the default ports"
+        "--base-port",
+        type=integer_argument_type(1024, 65000),
+        metavar="N",
+        help="allocate ports starting at N instead of the default ports",
     )
     options.add_argument(
         "--worker-cores",
-        type=count(1),
+        type=integer_argument_type(1),
         default=max(2, os.cpu_count() or 1),
         metavar="N",
         help="cores per worker (default: this host's CPU count, at least 2)",
@@ -161,13 +166,13 @@ def run(argv: list[str]) -> int:
     options.add_argument("--worker-memory", default="2g", metavar="SIZE", help="memory per worker (default: 2g)")
     options.add_argument("--tokens", action="store_true", help="require a bearer token for REST, as in a deployment")
     options.add_argument("--conf", action="append", default=[], metavar="K=V", help="set a configuration property for masters and workers")
-    options.add_argument("--run-for", type=seconds, default=0.0, metavar="TIME", help="stop the cluster after TIME")
+    options.add_argument("--run-for", type=parse_duration_s, default=0.0, metavar="TIME", help="stop the cluster after TIME")
     args = options.parse_args(argv)
     require_linux()
     from ..localcluster.zookeeper import MissingDependency
     from ..up import LocalCluster, Ports, UpError
 
-    shape = _shape(args)
+    shape = _parse_cluster_shape(args)
     events = EventPrinter()
     stop = threading.Event()
     own = not args.dir
@@ -186,32 +191,32 @@ def run(argv: list[str]) -> int:
         ports = Ports(shape, args.base_port, usual=args.base_port is None)
     except UpError as error:
         raise UsageError(str(error)) from None
-    directory = _directory(args.dir)
-    cluster = LocalCluster(directory, shape, ports=ports, told=events.emit)
+    directory = _select_or_create_directory(args.dir)
+    cluster = LocalCluster(directory, shape, ports=ports, told=events.print_event)
     failed = ""
     try:
         if ports.moved:
-            events.emit("a default port is in use; using other ports")
+            events.print_event("a default port is in use; using other ports")
         parts = (
-            [_counted(shape.zookeeper, "ZooKeeper server")]
+            [_format_count_with_noun(shape.zookeeper, "ZooKeeper server")]
             if shape.recovery == "zookeeper"
             else [f"recovery mode {shape.recovery.upper()}"]
         )
-        parts += [_counted(shape.masters, "master"), _counted(shape.workers, "worker")]
-        events.emit(f"starting {', '.join(parts)}")
+        parts += [_format_count_with_noun(shape.masters, "master"), _format_count_with_noun(shape.workers, "worker")]
+        events.print_event(f"starting {', '.join(parts)}")
         cluster.start()
         starting = False
-        events.emit(f"up: {cluster.leader()} is the leader")
-        print(f"\n{describe(cluster, own)}\n", flush=True)
-        watching = threading.Thread(target=watch, args=(cluster, events.emit, stop), daemon=True)
+        events.print_event(f"up: {cluster.leader()} is the leader")
+        print(f"\n{describe_cluster(cluster, own)}\n", flush=True)
+        watching = threading.Thread(target=watch_master_statuses, args=(cluster, events.print_event, stop), daemon=True)
         watching.start()
         stop.wait(args.run_for or None)
         stop.set()
         watching.join(3.0)
-        events.emit("stopping")
+        events.print_event("stopping")
         cluster.stop()
     except KeyboardInterrupt:
-        events.emit("stopping immediately")
+        events.print_event("stopping immediately")
     except (UpError, MissingDependency) as error:
         failed = str(error)
     finally:
@@ -224,6 +229,6 @@ def run(argv: list[str]) -> int:
             shutil.rmtree(directory, ignore_errors=True)
     if failed:
         raise Failure(f"{failed}\nthe logs are in {directory}" if own else failed)
-    events.emit("all processes have stopped")
+    events.print_event("all processes have stopped")
     sys.stdout.flush()
     return 0

@@ -49,7 +49,7 @@ class Record:
     def parse(cls, text: str) -> Record:
         """Return the record in a value of PROPERTY. Unknown entries are ignored, so that a later release can add entries."""
         entries = dict(entry.split("=", 1) for entry in text.split(",") if "=" in entry)
-        return cls(sizes.count(entries, _CORE_MB), {key: entries[key] for key in ADAPTED_KEYS if key in entries})
+        return cls(sizes.parse_count_property(entries, _CORE_MB), {key: entries[key] for key in ADAPTED_KEYS if key in entries})
 
     def __str__(self) -> str:
         """Return the value of PROPERTY."""
@@ -66,24 +66,24 @@ def keeps_cached_blocks(properties: Mapping[str, str]) -> bool:
     """Return whether a released executor's blocks move to a remaining executor. An absent property has its recommended value."""
     if _KILL_TIMEOUT in properties or any(is_turned_off(properties, key) for key in _MIGRATION_KEYS):
         return False
-    return _MIN_EXECUTORS not in properties or sizes.count(properties, _MIN_EXECUTORS) > 0
+    return _MIN_EXECUTORS not in properties or sizes.parse_count_property(properties, _MIN_EXECUTORS) > 0
 
 
-def result_size_mb(heap_mb: int) -> int:
+def default_max_result_size_mb(heap_mb: int) -> int:
     """Return the default of spark.driver.maxResultSize for a driver's heap."""
     return max(DEFAULT_RESULT_SIZE_MB, heap_mb // 2)
 
 
-def local_cores(properties: Mapping[str, str], driver_cores: int, heap_mb: int) -> int:
+def local_master_cores(properties: Mapping[str, str], driver_cores: int, heap_mb: int) -> int:
     """Return the number of cores for which a driver's memory limit is sized: its share of a worker, but at least its own cores."""
     core_mb = Record.parse(properties[PROPERTY]).core_mb
     if not core_mb:
         return driver_cores
-    limit_mb = memory_limits.limit_mb(heap_mb, driver_cores, memory_limits.amounts_of(properties, "driver"))
+    limit_mb = memory_limits.process_memory_limit_mb(heap_mb, driver_cores, memory_limits.parse_non_heap_amounts(properties, "driver"))
     return max(driver_cores, math.ceil(limit_mb / core_mb))
 
 
-def adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str | None]:
+def compute_adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str | None]:
     """Return the properties that adapt the recorded defaults to a job. None removes a property.
 
     `submitted` has the keys that did not come from the cluster.
@@ -103,9 +103,9 @@ def adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> di
     return {key: value for key, value in changes.items() if value != properties.get(key)}
 
 
-def adapted(defaults: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
+def adapt_defaults(defaults: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
     """Return `defaults`, adapted to the `settings` that will override them."""
-    properties = {**defaults, **adjustments({**defaults, **settings}, settings)}
+    properties = {**defaults, **compute_adjustments({**defaults, **settings}, settings)}
     return {key: value for key, value in properties.items() if value is not None}
 
 
@@ -113,16 +113,16 @@ def _adapted_value(key: str, properties: Mapping[str, str]) -> str | None:
     if key == CACHED_TIMEOUT:
         return properties[key] if keeps_cached_blocks(properties) else None
     if key == RESULT_SIZE:
-        return f"{result_size_mb(memory_limits.parse_mb(properties.get(DRIVER_MEMORY, '')))}m"
-    return _partitions(key, properties)
+        return f"{default_max_result_size_mb(memory_limits.parse_memory_mb(properties.get(DRIVER_MEMORY, '')))}m"
+    return _adapted_partition_count(key, properties)
 
 
-def _partitions(key: str, properties: Mapping[str, str]) -> str | None:
+def _adapted_partition_count(key: str, properties: Mapping[str, str]) -> str | None:
     """Return a job's value for one of the two partition counts, or None for a local master, for which Spark's own default is right."""
     if properties.get(MASTER, "").startswith("local"):
         return None
     if key == COALESCED_PARTITIONS and is_turned_off(properties, PARALLELISM_FIRST):
         return "1"
-    cluster_cores = sizes.count(properties, key)
-    usable_cores = min(cluster_cores, sizes.count(properties, _MAX_CORES) or cluster_cores)
-    return str(sizes.count(properties, sizes.PARALLELISM) or max(sizes.MIN_PARALLELISM, usable_cores))
+    cluster_cores = sizes.parse_count_property(properties, key)
+    usable_cores = min(cluster_cores, sizes.parse_count_property(properties, _MAX_CORES) or cluster_cores)
+    return str(sizes.parse_count_property(properties, sizes.PARALLELISM) or max(sizes.MIN_PARALLELISM, usable_cores))

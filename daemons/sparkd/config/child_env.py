@@ -37,14 +37,14 @@ PYTHON_PATH = "PYTHONPATH"
 OF_THE_ACCOUNT = frozenset(("_SPARK_AUTH_SECRET", "SPARK_SHUFFLE_OPTS", "SPARK_LOCAL_DIRS", "SPARK_LOG_DIR", "MAIL"))
 
 
-def inherited(environ: Mapping[str, str], own_package: str = "") -> dict[str, str]:
+def inheritable_variables(environ: Mapping[str, str], own_package: str = "") -> dict[str, str]:
     """Return the variables that child processes inherit. `own_package`, the directory that holds sparkd, is removed from PYTHONPATH."""
     held_back = OF_THE_SERVICE | OPTIONS | OF_THE_SHELL
     kept = {name: text for name, text in environ.items() if name not in held_back and not name.startswith(PREFIXES)}
-    return without_paths(kept, (own_package,) if own_package else ())
+    return remove_pythonpath_entries(kept, (own_package,) if own_package else ())
 
 
-def for_account(environment: Mapping[str, str], account: pwd.struct_passwd, secrets: Sequence[str]) -> dict[str, str]:
+def environment_for_account(environment: Mapping[str, str], account: pwd.struct_passwd, secrets: Sequence[str]) -> dict[str, str]:
     """Return the inherited variables for a process of another account, without any variable that contains one of `secrets`."""
     kept = {
         name: text
@@ -54,11 +54,11 @@ def for_account(environment: Mapping[str, str], account: pwd.struct_passwd, secr
     return kept | {"HOME": account.pw_dir, "USER": account.pw_name, "LOGNAME": account.pw_name, "SHELL": account.pw_shell}
 
 
-def without_paths(environment: Mapping[str, str], roots: Sequence[str]) -> dict[str, str]:
+def remove_pythonpath_entries(environment: Mapping[str, str], roots: Sequence[str]) -> dict[str, str]:
     """Return `environment` without the PYTHONPATH entries under `roots`, such as the modules of another Spark version."""
     found = dict(environment)
     if roots and found.get(PYTHON_PATH):
-        entries = [entry for entry in found[PYTHON_PATH].split(":") if entry and not any(_within(entry, root) for root in roots)]
+        entries = [entry for entry in found[PYTHON_PATH].split(":") if entry and not any(_is_under_root(entry, root) for root in roots)]
         if entries:
             found[PYTHON_PATH] = ":".join(entries)
         else:
@@ -66,6 +66,6 @@ def without_paths(environment: Mapping[str, str], roots: Sequence[str]) -> dict[
     return found
 
 
-def _within(path: str, root: str) -> bool:
+def _is_under_root(path: str, root: str) -> bool:
     path, root = os.path.normpath(path), os.path.normpath(root)
     return path == root or path.startswith(root.rstrip("/") + "/")

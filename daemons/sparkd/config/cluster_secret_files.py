@@ -26,7 +26,7 @@ class ClusterSecretFiles:
     def read(self) -> tuple[bytes, list[bytes]] | None:
         """Return the secret to send and the secrets to accept. If a file is unusable, log the reason once and return None."""
         try:
-            secrets = files.secret(self._secret_file), self._read_accepted()
+            secrets = files.read_secret(self._secret_file), self._read_accepted_secrets()
         except files.FileProblem as error:
             if str(error) != self._problem:
                 log.error("event=cluster_secret_not_reloaded why=%s", json.dumps(str(error)))
@@ -35,10 +35,10 @@ class ClusterSecretFiles:
         self._problem = ""
         return secrets
 
-    def _read_accepted(self) -> list[bytes]:
+    def _read_accepted_secrets(self) -> list[bytes]:
         if not os.path.lexists(self._accepted_file):
             return []
-        entries = [entry.strip() for entry in files.private(self._accepted_file).split(SEPARATOR.encode())]
+        entries = [entry.strip() for entry in files.read_private_bytes(self._accepted_file).split(SEPARATOR.encode())]
         secrets = list(dict.fromkeys(filter(None, entries)))
         if any(len(secret) < files.MIN_SECRET_BYTES for secret in secrets):
             fix = "generate one with: openssl rand -base64 32"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from .quoting import split
+from .quoting import split_quoted_words
 
 MASTER_SCHEME = "spark://"
 JAVA_OPTION_KEYS = ("spark.driver.defaultJavaOptions", "spark.driver.extraJavaOptions")
@@ -15,7 +15,7 @@ PATH_KEYS = ("spark.jars", "spark.files", "spark.archives", "spark.submit.pyFile
 
 def split_command(text: str) -> list[str]:
     """Split like Spark's Utils.splitCommandString: a backslash escapes only inside double quotes, and an unclosed quote is allowed."""
-    return split(text, escaping=('"',), blank=" \t\r\n".__contains__) if text else []
+    return split_quoted_words(text, escaping=('"',), blank=" \t\r\n".__contains__) if text else []
 
 
 def java_options(properties: Mapping[str, str]) -> tuple[str, ...]:
@@ -23,22 +23,22 @@ def java_options(properties: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(option for key in JAVA_OPTION_KEYS for option in split_command(properties.get(key, "")))
 
 
-def heap_size(text: str, memory_mb: int) -> str:
+def normalize_heap_size(text: str, memory_mb: int) -> str:
     """Return spark.driver.memory in a form that PySpark can pass to -Xmx, which accepts fewer units than Spark does."""
     return text if re.fullmatch(r"\d+[kmgt]", text, re.IGNORECASE) else f"{memory_mb}m"
 
 
 def class_path(properties: Mapping[str, str]) -> tuple[str, ...]:
     """Return the entries of spark.driver.extraClassPath."""
-    return _entries(properties.get("spark.driver.extraClassPath", ""))
+    return _split_path_list(properties.get("spark.driver.extraClassPath", ""))
 
 
 def library_path(properties: Mapping[str, str]) -> tuple[str, ...]:
     """Return the entries of spark.driver.extraLibraryPath."""
-    return _entries(properties.get("spark.driver.extraLibraryPath", ""))
+    return _split_path_list(properties.get("spark.driver.extraLibraryPath", ""))
 
 
-def _entries(text: str) -> tuple[str, ...]:
+def _split_path_list(text: str) -> tuple[str, ...]:
     return tuple(filter(None, text.split(":")))
 
 

@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from ..shared import text_files
-from ..shared.secret_keys import Secret, is_commonplace, redact
+from ..shared.secret_keys import Secret, is_harmless_value, redact
 from . import limits
-from .quoting import split
+from .quoting import split_quoted_words
 
 MASKED = "(secret)"
 #: Maximum number of reported output lines of spark-env.sh, and the maximum length of each.
@@ -42,18 +42,18 @@ class FileProblem(Exception):
     """A configuration file cannot be used. The message gives the file and the reason."""
 
 
-def read(path: Path) -> str:
+def read_config_text(path: Path) -> str:
     """Return a configuration file's text. As in Spark, invalid UTF-8 is replaced with U+FFFD. Raises FileProblem."""
-    return _bytes(path).decode("utf-8-sig", errors="replace")  # utf-8-sig skips the byte-order mark that Windows editors add.
+    return _read_config_bytes(path).decode("utf-8-sig", errors="replace")  # utf-8-sig skips the byte-order mark that Windows editors add.
 
 
-def _bytes(path: Path) -> bytes:
-    with _as_file_problem(path):
+def _read_config_bytes(path: Path) -> bytes:
+    with _convert_read_errors(path):
         return text_files.read_bytes(path)
 
 
 @contextlib.contextmanager
-def _as_file_problem(path: Path) -> Iterator[None]:
+def _convert_read_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -69,12 +69,14 @@ def conf_dir(environ: Mapping[str, str]) -> Path | None:
     return Path(environ["SPARK_HOME"]) / "conf" if environ.get("SPARK_HOME") else None
 
 
-def environment(environ: Mapping[str, str], timeout_s: float = ENV_TIMEOUT_S, told: Callable[[str], None] | None = None) -> dict[str, str]:
-    """Return the environment after `set -a; . spark-env.sh`. See `run_script`. Raises FileProblem."""
-    return run_script(environ, timeout_s, told)[0]
+def load_spark_env(
+    environ: Mapping[str, str], timeout_s: float = ENV_TIMEOUT_S, told: Callable[[str], None] | None = None
+) -> dict[str, str]:
+    """Return the environment after `set -a; . spark-env.sh`. See `source_spark_env`. Raises FileProblem."""
+    return source_spark_env(environ, timeout_s, told)[0]
 
 
-def run_script(
+def source_spark_env(
     environ: Mapping[str, str], timeout_s: float = ENV_TIMEOUT_S, told: Callable[[str], None] | None = None
 ) -> tuple[dict[str, str], limits.ProcessLimits]:
     """Return the environment and limits after spark-env.sh. The script is skipped if SPARK_ENV_LOADED is set. Raises FileProblem.
@@ -86,7 +88,7 @@ def run_script(
     path = folder / "spark-env.sh" if folder else None
     if path is None or environ.get("SPARK_ENV_LOADED") or not path.is_file():
         return dict(environ), limits.ProcessLimits()
-    _check_script(path)
+    _reject_crlf_and_bom(path)
     given = {**environ, "SPARK_ENV_LOADED": "1", "SPARK_CONF_DIR": str(folder)}
     try:
         child = subprocess.Popen(
@@ -106,9 +108,9 @@ def run_script(
         child.communicate()
         raise FileProblem(f"{path} timed out after {timeout_s:g} s") from None
     if child.returncode != 0 or b"\0" not in out:
-        raise FileProblem(f"{path} failed (exit code {child.returncode}): {'; '.join(_output_tail(err)) or 'no error output'}")
+        raise FileProblem(f"{path} failed (exit code {child.returncode}): {'; '.join(_redacted_output_tail(err)) or 'no error output'}")
     if told is not None:
-        for line in _output_tail(err):
+        for line in _redacted_output_tail(err):
             told(line if line.startswith(str(path)) else f"{path} printed: {line}")
     found = {}
     report, *items = out.decode(errors="surrogateescape").split("\0")
@@ -116,10 +118,10 @@ def run_script(
         name, equals, value = item.partition("=")
         if equals and name not in ("_", "SHLVL", "PWD", "OLDPWD") and not name.startswith("BASH_FUNC_"):
             found[name] = value
-    return found, limits.parse(report)
+    return found, limits.parse_limits(report)
 
 
-def _output_tail(output: bytes) -> list[str]:
+def _redacted_output_tail(output: bytes) -> list[str]:
     """Return the last lines of a script's output, truncated and without secrets.
 
     bash quotes a script in its errors and with `set -x`. For a private script, only the location of such a message is returned.
@@ -129,7 +131,7 @@ def _output_tail(output: bytes) -> list[str]:
     for line in filter(None, map(str.strip, output.decode(errors="replace").splitlines())):
         location = _LOCATION.match(line)
         # A line without a location may continue a quoted value.
-        hidden = is_private(Path(location[1])) if location else hidden
+        hidden = is_private_file(Path(location[1])) if location else hidden
         if not hidden:
             before, mask, _ = redact(line, MASKED).partition(MASKED)
             shown.append((before + mask)[:OUTPUT_LINE_LENGTH])
@@ -138,7 +140,7 @@ def _output_tail(output: bytes) -> list[str]:
     return shown[-OUTPUT_LINES:]
 
 
-def is_private(path: Path) -> bool:
+def is_private_file(path: Path) -> bool:
     """Return whether other users cannot read a file. Messages do not quote such a file, because it may contain secrets."""
     try:
         return not path.stat().st_mode & stat.S_IROTH
@@ -146,9 +148,9 @@ def is_private(path: Path) -> bool:
         return False
 
 
-def _check_script(path: Path) -> None:
+def _reject_crlf_and_bom(path: Path) -> None:
     """Raise FileProblem for Windows line endings or a byte-order mark, which bash misreads silently or with an obscure error."""
-    text = _bytes(path)
+    text = _read_config_bytes(path)
     if b"\r\n" in text:
         raise FileProblem(
             f"{path} has Windows line endings, which would become part of each value. To fix it, run: sed -i 's/\\r$//' {path}"
@@ -159,23 +161,23 @@ def _check_script(path: Path) -> None:
         )
 
 
-def options(text: str) -> list[str]:
+def split_launcher_options(text: str) -> list[str]:
     """Split a string of options as Spark's launcher does. Raises ValueError (CommandBuilderUtils.parseOptionString)."""
-    return split(text, escaping=("", '"'), escaped=_needed, closed=True)
+    return split_quoted_words(text, escaping=("", '"'), escaped=_require_escaped_character, closed=True)
 
 
-def _needed(letters: Iterator[str]) -> str:
+def _require_escaped_character(letters: Iterator[str]) -> str:
     for letter in letters:
         return letter
     raise ValueError("the value ends in a backslash")
 
 
-def argument_file(text: str) -> list[str]:
+def split_argument_file(text: str) -> list[str]:
     """Split a java @file into arguments, handling quotes, escapes and # comments (java(1), "Command-Line Argument Files")."""
-    return split(text, escaping=("'", '"'), escaped=_escape, comments=True)
+    return split_quoted_words(text, escaping=("'", '"'), escaped=_decode_argument_file_escape, comments=True)
 
 
-def _escape(letters: Iterator[str]) -> str:
+def _decode_argument_file_escape(letters: Iterator[str]) -> str:
     letter = next(letters, "")
     if letter == "\n":  # This is a line continuation, so skip the next line's leading whitespace.
         for following in letters:
@@ -185,13 +187,13 @@ def _escape(letters: Iterator[str]) -> str:
     return {"n": "\n", "r": "\r", "t": "\t", "f": "\f"}.get(letter, letter)
 
 
-def java_options(text: str, name: str) -> tuple[dict[str, tuple[str, str]], list[str]]:
+def parse_java_options(text: str, name: str) -> tuple[dict[str, tuple[str, str]], list[str]]:
     """Parse Java options. Return the -D properties as key -> (value, source), and the remaining options. Raises FileProblem.
 
     `name` is the environment variable that holds `text`. As in the java launcher, @file arguments are expanded, but not recursively.
     """
     try:
-        words = options(text)
+        words = split_launcher_options(text)
     except ValueError as error:
         raise FileProblem(f"{name} cannot be read: {error}") from None
     properties: dict[str, tuple[str, str]] = {}
@@ -201,29 +203,29 @@ def java_options(text: str, name: str) -> tuple[dict[str, tuple[str, str]], list
         if word.startswith("@") and not word.startswith("@@"):
             where = f"{word[1:]} (named in {name})"
             try:
-                text = read(Path(word[1:]))
+                text = read_config_text(Path(word[1:]))
                 if UNREADABLE in text:
                     raise FileProblem(f"{word[1:]} is not UTF-8")
-                inside, hidden = argument_file(text), is_private(Path(word[1:]))
+                inside, hidden = split_argument_file(text), is_private_file(Path(word[1:]))
             except FileProblem as error:
                 raise FileProblem(f"{name} refers to an unusable argument file: {error}") from None
         for option in inside:
             if option.startswith("-D"):
                 key, _, value = option[2:].partition("=")
-                properties[key] = (Secret(value) if hidden and not is_commonplace(value) else value, where)
+                properties[key] = (Secret(value) if hidden and not is_harmless_value(value) else value, where)
             else:
                 others.append(option)
     return properties, others
 
 
-def properties(text: str) -> dict[str, str]:
+def parse_properties(text: str) -> dict[str, str]:
     """Parse a properties file like java.util.Properties.load, and trim the values as Spark does. Raises ValueError."""
-    return {key: value for _, key, value in numbered_properties(text)}
+    return {key: value for _, key, value in parse_numbered_properties(text)}
 
 
-def numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
+def parse_numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
     """Yield the line number, the key and the value of each entry in a properties file. Raises ValueError."""
-    for number, logical in _logical_lines(text):
+    for number, logical in _join_continuation_lines(text):
         end = 0
         while end < len(logical) and logical[end] not in "=: \t\f":
             end += 2 if logical[end] == "\\" else 1
@@ -233,17 +235,17 @@ def numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
         try:
             if UNREADABLE in logical or "\0" in logical:
                 raise ValueError("the line is not UTF-8; save the file as UTF-8, or use an escape such as \\u00e9")
-            yield number, _unescape(logical[:end]), _trim(_unescape(value))
+            yield number, _unescape_property(logical[:end]), _strip_except_line_breaks(_unescape_property(value))
         except ValueError as error:
             raise ValueError(f"line {number}: {error}") from None
 
 
-def _trim(value: str) -> str:
+def _strip_except_line_breaks(value: str) -> str:
     """Strip whitespace except line breaks, which are valid values of delimiter settings (Utils.trimExceptCRLF)."""
     return value.strip("".join(letter for letter in set(value) if letter.isspace() and letter not in "\r\n"))
 
 
-def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
+def _join_continuation_lines(text: str) -> Iterator[tuple[int, str]]:
     pending, first = "", 0
     for number, natural in enumerate(text.replace("\r\n", "\n").replace("\r", "\n").split("\n"), 1):
         part = natural.lstrip(" \t\f")
@@ -260,7 +262,7 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
         yield first, pending
 
 
-def _unescape(text: str) -> str:
+def _unescape_property(text: str) -> str:
     out: list[str] = []
     letters = iter(text)
     for letter in letters:
@@ -283,21 +285,21 @@ def _unescape(text: str) -> str:
         raise ValueError("a \\u escape is half of a surrogate pair; add the other half, or write the character in UTF-8") from None
 
 
-def private(path: Path) -> bytes:
+def read_private_bytes(path: Path) -> bytes:
     """Return a file's bytes without surrounding whitespace. Raises FileProblem if other users can read or change the file."""
-    with _as_file_problem(path):
-        _require_private(path)
-        return text_files.read_start(path, FILE_LIMIT).strip()
+    with _convert_read_errors(path):
+        _require_private_mode(path)
+        return text_files.read_first_bytes(path, FILE_LIMIT).strip()
 
 
-def private_text(path: Path) -> str:
+def read_private_text(path: Path) -> str:
     """Return a file's text. Raises FileProblem if other users can read or change the file, or if it is too large or not text."""
-    with _as_file_problem(path):
-        _require_private(path)
-        return text_files.read(path)
+    with _convert_read_errors(path):
+        _require_private_mode(path)
+        return text_files.read_text(path)
 
 
-def _require_private(path: Path) -> None:
+def _require_private_mode(path: Path) -> None:
     found = path.stat()
     if not stat.S_ISREG(found.st_mode):
         raise FileProblem(f"{path} is not a regular file")
@@ -308,9 +310,9 @@ def _require_private(path: Path) -> None:
         )
 
 
-def secret(path: Path) -> bytes:
+def read_secret(path: Path) -> bytes:
     """Return a secret file's bytes without surrounding whitespace. Raises FileProblem if its mode is unsafe or it is too short."""
-    data = private(path)
+    data = read_private_bytes(path)
     if len(data) < MIN_SECRET_BYTES:
         fix = "generate one with: openssl rand -base64 32"
         raise FileProblem(f"{path} contains {len(data)} bytes, but a secret needs at least {MIN_SECRET_BYTES}; {fix}")

@@ -17,7 +17,7 @@ Compared = Literal["as Apache's", "better", "refused", "warned about"]
 
 
 class Field(str):
-    """A key's default, read from the field of a settings class. `ParsedConfig.fields` assigns the key's value to that field.
+    """A key's default, read from the field of a settings class. `ParsedConfig.values_by_field` assigns the key's value to that field.
 
     The default is displayed with `unit`: "s" for a field in seconds, "k" or "m" for a field in bytes.
     """
@@ -33,7 +33,7 @@ class Field(str):
         if isinstance(default, bool):
             default = str(default).lower()
         elif isinstance(default, int | float):
-            default = f"{default / (byte_sizes.size(f'1{unit}') if unit in ('k', 'm') else 1):.15g}{unit}"
+            default = f"{default / (byte_sizes.parse_size(f'1{unit}') if unit in ('k', 'm') else 1):.15g}{unit}"
         self = super().__new__(cls, default or "")
         self.owner, self.name = owner, name
         return self
@@ -56,7 +56,7 @@ class Key:
     name: str
     why: str
     default: str = ""
-    parse: v.Parser = v.line
+    parse: v.Parser = v.parse_single_line
     roles: tuple[Role, ...] = ("master", "worker")
     state: State = "honoured"
     env: str = ""
@@ -71,7 +71,7 @@ class Key:
     same: bool = False  # True if Apache's daemons also ignore the key, or use it only together with another key.
 
     @property
-    def compared(self) -> Compared:
+    def comparison_with_apache(self) -> Compared:
         """How sparkd compares with Apache's daemons for this key. The result is also "better" if only Apache's daemons need the key."""
         if self.state == "refused":
             return "refused"
@@ -84,11 +84,11 @@ class Key:
         """Whether the key is an environment variable rather than a property."""
         return "." not in self.name
 
-    def names(self) -> tuple[str, ...]:
+    def property_names(self) -> tuple[str, ...]:
         """Return the property names that set the key, starting with the current name."""
         return () if self.is_environment else (self.name, *self.old)
 
-    def variable(self) -> str:
+    def environment_variable(self) -> str:
         """Return the environment variable that sets the key, or "" if there is none."""
         return self.name if self.is_environment else self.env
 
@@ -97,21 +97,21 @@ M: tuple[Role, ...] = ("master",)
 W: tuple[Role, ...] = ("worker",)
 
 
-def idle(
+def not_applicable_key(
     name: str, why: str, default: str = "", roles: tuple[Role, ...] = ("master", "worker"), *, shared: bool = False, same: bool = False
 ) -> Key:
     """Return a key that does not apply to sparkd and is ignored."""
     return Key(name, why, default, roles=roles, state="not applicable", shared=shared, same=same)
 
 
-def refused(
+def rejected_key(
     name: str, why: str, default: str = "", harmless: tuple[str, ...] = ("", "false"), roles: tuple[Role, ...] = ("master", "worker")
 ) -> Key:
     """Return an unsupported key that prevents a daemon from starting."""
     return Key(name, why, default, roles=roles, state="refused", harmless=harmless)
 
 
-def warned(
+def warning_only_key(
     name: str,
     why: str,
     default: str = "",

@@ -24,21 +24,21 @@ class ProcessLimits:
     resources: Mapping[int, tuple[int, int]] = field(default_factory=dict)
 
 
-def parse(report: str) -> ProcessLimits:
+def parse_limits(report: str) -> ProcessLimits:
     """Parse the output of REPORT."""
     umask, *table = report.splitlines()
     rows = [[resource.RLIM_INFINITY if word == "unlimited" else int(word) for word in row[_NAME_WIDTH:].split()[:2]] for row in table[1:]]
     return ProcessLimits(int(umask, 8), {number: (soft, hard) for number, (soft, hard) in enumerate(rows)})
 
 
-def changes(limits: ProcessLimits) -> tuple[int | None, dict[str, tuple[int, int]]]:
+def select_changed_limits(limits: ProcessLimits) -> tuple[int | None, dict[str, tuple[int, int]]]:
     """Return the umask and the limits that differ from this process's. The other values must not override a drop-in of the launcher."""
     os.umask(own := os.umask(0o077))
     changed = {str(number): wanted for number, wanted in limits.resources.items() if resource.getrlimit(number) != wanted}
     return None if limits.umask == own else limits.umask, changed
 
 
-def apply(limits: ProcessLimits) -> list[str]:
+def apply_limits(limits: ProcessLimits) -> list[str]:
     """Apply the limits to this process and its future children. Return a warning for each limit that could not be set."""
     if limits.umask is not None:
         os.umask(limits.umask)

@@ -21,33 +21,33 @@ INTERVALS = {"daily": 86400, "hourly": 3600, "minutely": 60}
 MOST_KEPT = 500  # Maximum number of rotated files, because the web UI opens all of them to display a log.
 
 
-def executor_logs(found: ParsedConfig, usual: LogLimits) -> LogLimits:
+def executor_log_limits(found: ParsedConfig, usual: LogLimits) -> LogLimits:
     """Return the log limits for executors, based on the general limits `usual`. Invalid values add a warning to `found`."""
-    strategy = str(found.value(STRATEGY) or "").lower()
+    strategy = str(found.parsed_value(STRATEGY) or "").lower()
     if strategy == "size":
         try:
-            size = max(LEAST_BYTES, byte_sizes.size(found.value(SIZE)))
+            size = max(LEAST_BYTES, byte_sizes.parse_size(found.parsed_value(SIZE)))
         except ValueError as error:
-            return _not_valid(found, SIZE, str(error), usual)
+            return _warn_and_use_defaults(found, SIZE, str(error), usual)
         # By default, Spark keeps all rotated files. sparkd limits their number instead. The files together hold about as many bytes as
         # the general log limits (`usual`) allow.
         as_much = math.ceil(usual.max_bytes * (usual.keep + 1) / size)
-        return LogLimits(size, min(_retained(found) or max(as_much, usual.keep), MOST_KEPT))
+        return LogLimits(size, min(_max_retained_files(found) or max(as_much, usual.keep), MOST_KEPT))
     if strategy == "time":
-        text = str(found.value(INTERVAL)).lower()
+        text = str(found.parsed_value(INTERVAL)).lower()
         seconds = INTERVALS.get(text) or (int(text) if text.isascii() and text.isdigit() else 0)
         if not seconds:
-            return _not_valid(found, INTERVAL, "daily, hourly, minutely, or a number of seconds", usual)
-        return LogLimits(usual.max_bytes, min(_retained(found) or usual.keep, MOST_KEPT), max(LEAST_S, seconds))
-    return _not_valid(found, STRATEGY, "size or time", usual) if strategy else usual
+            return _warn_and_use_defaults(found, INTERVAL, "daily, hourly, minutely, or a number of seconds", usual)
+        return LogLimits(usual.max_bytes, min(_max_retained_files(found) or usual.keep, MOST_KEPT), max(LEAST_S, seconds))
+    return _warn_and_use_defaults(found, STRATEGY, "size or time", usual) if strategy else usual
 
 
-def _retained(found: ParsedConfig) -> int:
+def _max_retained_files(found: ParsedConfig) -> int:
     """Return the configured number of rotated files to keep, or 0 if it is not set."""
-    text = str(found.value(RETAINED) or "")
+    text = str(found.parsed_value(RETAINED) or "")
     return int(text) if text.isascii() and text.isdigit() else 0
 
 
-def _not_valid(found: ParsedConfig, name: str, allowed: str, usual: LogLimits) -> LogLimits:
-    found.idle(name, allowed)
+def _warn_and_use_defaults(found: ParsedConfig, name: str, allowed: str, usual: LogLimits) -> LogLimits:
+    found.warn_invalid_value(name, allowed)
     return usual

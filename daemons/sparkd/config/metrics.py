@@ -40,7 +40,7 @@ LEAST_PERIOD_S = 1.0
 
 def read_sinks(found: ParsedConfig) -> tuple[Sink, ...]:
     """Return a daemon's metrics sinks. Each unusable sink adds a warning to `found.notes`."""
-    properties, source = _properties(found)
+    properties, source = _read_metrics_properties(found)
     sinks = []
     for instance in INSTANCES[found.role]:
         options: dict[str, dict[str, str]] = {}
@@ -55,13 +55,13 @@ def read_sinks(found: ParsedConfig) -> tuple[Sink, ...]:
             if "class" not in given and any(key.endswith(f".sink.{name}.class") for key in properties):
                 continue  # The sink is defined only for another instance.
             try:
-                sinks.append(_sink(instance, name, given))
+                sinks.append(_build_sink(instance, name, given))
             except ValueError as error:
                 found.notes.append(f"{instance}.sink.{name} of {source}: {error}")
     return tuple(sinks)
 
 
-def _properties(found: ParsedConfig) -> tuple[dict[str, str], str]:
+def _read_metrics_properties(found: ParsedConfig) -> tuple[dict[str, str], str]:
     """Return the merged metrics properties, without the spark.metrics.conf. prefix, and the name of their source."""
     given = found.settings["spark.metrics.conf"].text
     folder = files.conf_dir(found.environ)
@@ -69,14 +69,14 @@ def _properties(found: ParsedConfig) -> tuple[dict[str, str], str]:
     properties: dict[str, str] = {}
     if path is not None and (given or path.is_file()):
         try:
-            properties = files.properties(files.read(path))
+            properties = files.parse_properties(files.read_config_text(path))
         except (files.FileProblem, ValueError) as error:
             found.notes.append(f"{error}; all sinks in {path} are ignored")
     own = {name.removeprefix(PREFIX): setting.text for name, setting in found.settings.items() if name.startswith(PREFIX)}
     return {**properties, **own}, str(path) if properties else PREFIX + "*"
 
 
-def _sink(instance: str, name: str, given: Mapping[str, str]) -> Sink:
+def _build_sink(instance: str, name: str, given: Mapping[str, str]) -> Sink:
     """Build a sink from its options. Raises ValueError if the sink is unsupported or an option is invalid."""
     java = given.get("class", _PACKAGE + "MetricsServlet" if name == "servlet" else "")
     short = java.removeprefix(_PACKAGE)
@@ -93,27 +93,27 @@ def _sink(instance: str, name: str, given: Mapping[str, str]) -> Sink:
         instance,
         name,
         kind,
-        period_s=_period(given),
+        period_s=_parse_period_s(given),
         host=given.get("host", "" if kind == "graphite" else "127.0.0.1"),
-        port=_option(given, "port", port, 0 if kind == "graphite" else 8125),
+        port=_parse_sink_option(given, "port", port, 0 if kind == "graphite" else 8125),
         prefix=given.get("prefix", ""),
         directory=Path(given.get("directory", "/tmp")),  # noqa: S108 Spark's default
         udp=given.get("protocol", "tcp").lower() == "udp",
-        only=_option(given, "regex", _pattern, ""),
+        only=_parse_sink_option(given, "regex", _validate_regex, ""),
     )
     if kind == "graphite" and not (sink.host and sink.port):
         raise ValueError("a Graphite sink needs a host and a port")
     return sink
 
 
-def _pattern(text: str) -> str:
+def _validate_regex(text: str) -> str:
     try:
         return re.compile(text).pattern
     except re.error as error:
         raise ValueError(f"invalid regular expression ({error})") from None
 
 
-def _option(given: Mapping[str, str], name: str, parse: Callable[[str], T], default: T) -> T:
+def _parse_sink_option(given: Mapping[str, str], name: str, parse: Callable[[str], T], default: T) -> T:
     if name not in given:
         return default
     try:
@@ -122,7 +122,7 @@ def _option(given: Mapping[str, str], name: str, parse: Callable[[str], T], defa
         raise ValueError(f"{name} {given[name]!r}: {error}") from None
 
 
-def _period(given: Mapping[str, str]) -> float:
+def _parse_period_s(given: Mapping[str, str]) -> float:
     text, unit = given.get("period", ""), given.get("unit", "SECONDS").upper()
     if unit not in _UNITS or (text and not (text.isascii() and text.isdigit())):
         raise ValueError(f"period {text!r}, unit {unit!r}: expected a whole number and one of {', '.join(_UNITS)}")

@@ -11,7 +11,7 @@ from .key import Field, Key, M
 ISSUER, AUDIENCE, CA_FILE = "spark.sparkd.oidc.issuer", "spark.sparkd.oidc.audience", "spark.sparkd.oidc.caFile"
 
 
-def _issuer(text: str) -> str:
+def _parse_issuer_url(text: str) -> str:
     """Return an issuer's URL. A trailing slash is kept, because the URL must equal the claim `iss`."""
     if not re.fullmatch(r"(https://[A-Za-z0-9._\[\]:-]+(/[A-Za-z0-9/._~%:-]*)?)?", text.strip()):
         raise ValueError("an HTTPS URL like https://login.example.org/realms/main")
@@ -23,7 +23,7 @@ SINGLE_SIGN_ON = (
         ISSUER,
         "URL of the OpenID Connect provider whose tokens the web UI and the REST server accept, exactly as in the claim `iss`",
         Field(OidcSettings, "issuer"),
-        _issuer,
+        _parse_issuer_url,
         M,
     ),
     Key(AUDIENCE, f"client id that a token's claim `aud` must contain; required by {ISSUER}", Field(OidcSettings, "audience"), roles=M),
@@ -44,7 +44,7 @@ SINGLE_SIGN_ON = (
             f"spark.sparkd.oidc.{role}Groups",
             f"comma-separated groups whose members have the role {role}, unless the users file lists them",
             Field(OidcSettings, f"{role}_groups"),
-            v.words,
+            v.parse_comma_list,
             M,
         )
         for role in ("viewer", "operator")

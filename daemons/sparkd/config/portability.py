@@ -77,11 +77,11 @@ def is_inheritable(key: str) -> bool:
     return key.startswith("spark.") and key not in _NOT_INHERITED and not key.startswith(_NOT_INHERITED_PREFIXES)
 
 
-def portable(defaults: Mapping[str, str]) -> dict[str, str]:
+def select_portable_defaults(defaults: Mapping[str, str]) -> dict[str, str]:
     """Return the defaults that are not secret, and that name neither a host's path nor a class that a driver may lack."""
     pattern = defaults.get(REDACTION_KEY, "")
     inheritable = {key: value for key, value in defaults.items() if is_inheritable(key)}
-    excluded = {key for key, value in inheritable.items() if is_private(key, value, pattern) or _needs_host(key, value)}
+    excluded = {key for key, value in inheritable.items() if is_sensitive_property(key, value, pattern) or _is_host_specific(key, value)}
     for prefixes in _GROUPS:
         group = {key for key in inheritable if key.startswith(prefixes)}
         if group & excluded:
@@ -89,7 +89,7 @@ def portable(defaults: Mapping[str, str]) -> dict[str, str]:
     return {key: value for key, value in inheritable.items() if key not in excluded}
 
 
-def class_names(key: str, value: str) -> list[str]:
+def non_spark_class_names(key: str, value: str) -> list[str]:
     """Return the classes that a property names, except for those that every Spark has."""
     names = _CLASS.findall(value)
     if key in CLASS_KEYS:  # A value in lower case, such as "sort" or "builtin", is an alias.
@@ -97,7 +97,7 @@ def class_names(key: str, value: str) -> list[str]:
     return [name for name in names if not name.startswith(_SPARK_PACKAGES)]
 
 
-def is_private(key: str, value: str, pattern: str) -> bool:
+def is_sensitive_property(key: str, value: str, pattern: str) -> bool:
     """Return whether a default is a secret or a probable credential. `pattern` is the cluster's spark.redaction.regex."""
     if key == REDACTION_KEY:
         return is_secret(key, value)
@@ -114,7 +114,7 @@ def _may_be_credential(key: str, value: str) -> bool:
     return bool(_AUTHORIZATION_HEADER.search(value))
 
 
-def _needs_host(key: str, value: str) -> bool:
+def _is_host_specific(key: str, value: str) -> bool:
     if key in _HOST_KEYS or key.startswith(_HOST_PREFIXES) or key.endswith(_HOST_SUFFIXES):
         return True
-    return bool(_PATH.search(value) or class_names(key, value))
+    return bool(_PATH.search(value) or non_spark_class_names(key, value))

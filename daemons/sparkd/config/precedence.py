@@ -2,11 +2,11 @@
 
 From the lowest precedence to the highest:
 
-1. The cluster's defaults. The leader adds the portable ones (`with_cluster_defaults`), and the worker adds the others
-   (`with_host_defaults`). portability.py separates the two kinds.
-2. The client's files, except for values that are copies of the cluster's defaults (`without_copies`, master/copied_secrets.py).
-3. The submission's options (`Properties.override`).
-4. The program: first PYSPARK_SUBMIT_ARGS (`with_program_settings`), and then the session builder, which Spark itself applies.
+1. The cluster's defaults. The leader adds the portable ones (`add_cluster_defaults`), and the worker adds the others
+   (`add_host_defaults`). portability.py separates the two kinds.
+2. The client's files, except for values that are copies of the cluster's defaults (`remove_copied_defaults`, master/copied_secrets.py).
+3. The submission's options (`Properties.override_properties`).
+4. The program: first PYSPARK_SUBMIT_ARGS (`merge_program_settings`), and then the session builder, which Spark itself applies.
 
 On a secure cluster, the worker replaces the security properties of levels 1 to 3 (processes/launching/security.py).
 """
@@ -18,13 +18,13 @@ from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
 from ..core import sizes
-from ..core.resources import asked_by
+from ..core.resources import parse_driver_resources
 from ..core.values import INHERITS_PROPERTY, DriverDescription
 from ..shared import native_engine
 from . import adaptive_defaults, driver_properties
 from .portability import is_inheritable
-from .sources import ConfigError, problem
-from .values import IntegerRange, memory_mb
+from .sources import ConfigError, invalid_value_message
+from .values import IntegerRange, parse_memory_mb
 
 T = TypeVar("T")
 
@@ -72,71 +72,73 @@ class Properties:
     master_url: str = ""  # spark.master from the configuration files. It is used to find the cluster and is not passed to the driver.
     host_file: str = ""  # The source that is a cluster host's spark-defaults.conf, if the job inherits the cluster's defaults.
 
-    def override(self, values: Mapping[str, str], source: str) -> None:
+    def override_properties(self, values: Mapping[str, str], source: str) -> None:
         """Add values that take precedence over the current ones."""
         self.values.update(values)
         self.sources.update(dict.fromkeys(values, source))
 
-    def remove(self, key: str) -> None:
+    def remove_property(self, key: str) -> None:
         """Remove a property, if it is set."""
         self.values.pop(key, None)
         self.sources.pop(key, None)
 
-    def adapt(self, changes: Mapping[str, str | None]) -> None:
+    def apply_adjustments(self, changes: Mapping[str, str | None]) -> None:
         """Apply the changes that adapt the cluster's defaults to a job. None removes a property."""
         for key, value in changes.items():
             if value is None:
-                self.remove(key)
+                self.remove_property(key)
             else:
-                self.override({key: value}, ADAPTED_SOURCE)
+                self.override_properties({key: value}, ADAPTED_SOURCE)
 
-    def parsed(self, key: str, parse: Callable[[str], T], default: T) -> T:
+    def parse_property(self, key: str, parse: Callable[[str], T], default: T) -> T:
         """Return the parsed value of a key. Raises ConfigError."""
         if key not in self.values:
             return default
         try:
             return parse(self.values[key])
         except ValueError as error:
-            raise ConfigError([problem(key, self.values[key], self.sources[key], f"not valid; allowed: {error}")]) from None
+            raise ConfigError([invalid_value_message(key, self.values[key], self.sources[key], f"not valid; allowed: {error}")]) from None
 
     def driver_cores(self) -> int:
         """Return the driver's cores. Raises ConfigError."""
-        return self.parsed(DRIVER_CORES, IntegerRange(1, 1_000_000), DEFAULT_CORES)
+        return self.parse_property(DRIVER_CORES, IntegerRange(1, 1_000_000), DEFAULT_CORES)
 
     def driver_memory_mb(self) -> int:
         """Return the driver's heap size. Raises ConfigError."""
-        return self.parsed(DRIVER_MEMORY, memory_mb, DEFAULT_MEMORY_MB)
+        return self.parse_property(DRIVER_MEMORY, parse_memory_mb, DEFAULT_MEMORY_MB)
 
 
-def without_copies(client_file: Mapping[str, str], copies: Mapping[str, str]) -> dict[str, str]:
+def remove_copied_defaults(client_file: Mapping[str, str], copies: Mapping[str, str]) -> dict[str, str]:
     """Return the client's own entries of its spark-defaults.conf. A copied value that a user has edited is the client's own."""
     return {key: value for key, value in client_file.items() if copies.get(key) != value}
 
 
-def inherit(submitted: Mapping[str, str], defaults: Mapping[str, str]) -> Properties:
+def inherit_cluster_defaults(submitted: Mapping[str, str], defaults: Mapping[str, str]) -> Properties:
     """Return a submission's properties on top of the cluster's portable defaults. Raises ConfigError."""
     properties = Properties()
-    properties.override({key: value for key, value in defaults.items() if is_inheritable(key)}, CLUSTER_SOURCE)
-    properties.override(submitted, SUBMISSION_SOURCE)
-    properties.adapt(sizes.adjustments(properties.values, submitted))
-    if native_engine.is_selected(properties.values):
-        properties.adapt(sizes.native_memory(properties.values, submitted))
-    properties.adapt(adaptive_defaults.adjustments(properties.values, submitted))
+    properties.override_properties({key: value for key, value in defaults.items() if is_inheritable(key)}, CLUSTER_SOURCE)
+    properties.override_properties(submitted, SUBMISSION_SOURCE)
+    properties.apply_adjustments(sizes.size_property_adjustments(properties.values, submitted))
+    if native_engine.is_enabled_for_job(properties.values):
+        properties.apply_adjustments(sizes.native_off_heap_properties(properties.values, submitted))
+    properties.apply_adjustments(adaptive_defaults.compute_adjustments(properties.values, submitted))
     if DRIVER_MEMORY in properties.values:
-        properties.values[DRIVER_MEMORY] = driver_properties.heap_size(properties.values[DRIVER_MEMORY], properties.driver_memory_mb())
+        properties.values[DRIVER_MEMORY] = driver_properties.normalize_heap_size(
+            properties.values[DRIVER_MEMORY], properties.driver_memory_mb()
+        )
     return properties
 
 
-def with_cluster_defaults(description: DriverDescription, defaults: Mapping[str, str]) -> DriverDescription:
+def add_cluster_defaults(description: DriverDescription, defaults: Mapping[str, str]) -> DriverDescription:
     """Return a Spark driver with the portable defaults, and with the size that results from them. Raises ConfigError."""
-    field_sizes = _sizes_in_fields(description)
-    properties = inherit({**field_sizes, **description.properties}, defaults)
+    field_sizes = _size_fields_to_properties(description)
+    properties = inherit_cluster_defaults({**field_sizes, **description.properties}, defaults)
     try:
-        resource_amounts = {**asked_by(properties.values), **description.resource_amounts}
+        resource_amounts = {**parse_driver_resources(properties.values), **description.resource_amounts}
     except ValueError as error:
         raise ConfigError([f"{error} (from {CLUSTER_SOURCE})"]) from None
     return replace(
-        _with_defaults(description, properties.values),
+        _add_missing_defaults(description, properties.values),
         properties={**properties.values, INHERITS_PROPERTY: "true"},
         cores=description.cores if DRIVER_CORES in field_sizes else properties.driver_cores(),
         memory_mb=description.memory_mb if DRIVER_MEMORY in field_sizes else properties.driver_memory_mb(),
@@ -144,7 +146,7 @@ def with_cluster_defaults(description: DriverDescription, defaults: Mapping[str,
     )
 
 
-def _sizes_in_fields(description: DriverDescription) -> dict[str, str]:
+def _size_fields_to_properties(description: DriverDescription) -> dict[str, str]:
     """Return, as properties, the sizes that a client chose with the fields `cores` and `memory_mb`."""
     # Every release of `sparkd submit` sends both fields. If the user chose a size, the command also sends its property.
     sent_fields = () if description.properties.keys() >= _COMMAND_KEYS else description.sent_fields
@@ -156,16 +158,16 @@ def _sizes_in_fields(description: DriverDescription) -> dict[str, str]:
     return properties
 
 
-def with_host_defaults(description: DriverDescription, host_file: Mapping[str, str], portable: Collection[str]) -> DriverDescription:
+def add_host_defaults(description: DriverDescription, host_file: Mapping[str, str], portable: Collection[str]) -> DriverDescription:
     """Return a driver with the secrets, paths and classes in its worker's spark-defaults.conf.
 
     The keys in `portable` were decided at the submission, so a later change of these defaults does not affect a retry.
     """
     # Clients add the application's jar to spark.jars. That entry alone must not override the default.
     if description.properties.get("spark.jars") == description.resource:
-        jars = _joined(",", host_file.get("spark.jars", ""), description.resource)
+        jars = _merge_lists(",", host_file.get("spark.jars", ""), description.resource)
         description = replace(description, properties={**description.properties, "spark.jars": jars})
-    return _with_defaults(description, host_only_defaults(host_file, portable))
+    return _add_missing_defaults(description, host_only_defaults(host_file, portable))
 
 
 def host_only_defaults(host_file: Mapping[str, str], portable: Collection[str]) -> dict[str, str]:
@@ -174,7 +176,7 @@ def host_only_defaults(host_file: Mapping[str, str], portable: Collection[str]) 
     return {key: value for key, value in host_file.items() if is_inheritable(key) and key not in decided}
 
 
-def _with_defaults(description: DriverDescription, defaults: Mapping[str, str]) -> DriverDescription:
+def _add_missing_defaults(description: DriverDescription, defaults: Mapping[str, str]) -> DriverDescription:
     """Add the defaults that a driver does not override to its properties, and to the launch settings that follow from them."""
     added = {key: value for key, value in defaults.items() if key not in description.properties}
     has_other_options = description.java_options != driver_properties.java_options(description.properties)
@@ -196,18 +198,18 @@ def _with_defaults(description: DriverDescription, defaults: Mapping[str, str]) 
     )
 
 
-def with_program_settings(submitted: Mapping[str, str], settings: Iterable[tuple[str, str]]) -> dict[str, str]:
+def merge_program_settings(submitted: Mapping[str, str], settings: Iterable[tuple[str, str]]) -> dict[str, str]:
     """Return a driver's properties with a program's settings. A single value replaces the submitted value, and a list extends it."""
     properties = dict(submitted)
     for key, value in settings:
         if key in LIST_SEPARATORS:
-            properties[key] = _joined(LIST_SEPARATORS[key], value, properties.get(key, ""))
+            properties[key] = _merge_lists(LIST_SEPARATORS[key], value, properties.get(key, ""))
         else:
             properties[key] = value
     return properties
 
 
-def _joined(separator: str, *lists: str) -> str:
+def _merge_lists(separator: str, *lists: str) -> str:
     """Concatenate lists without empty or repeated entries."""
     entries = [entry.strip() for entry in separator.join(lists).split(separator)]
     return separator.join(dict.fromkeys(filter(None, entries)))

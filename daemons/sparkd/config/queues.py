@@ -35,7 +35,7 @@ QUEUE_KEYS = (
         "whether each new driver and executor gets a memory limit, which the scheduler counts instead of the heap. "
         f"Only workers with {LAUNCHER} then get work",
         Field(Policy, "memory_limits"),
-        v.boolean,
+        v.parse_boolean,
         M,
     ),
     Key(
@@ -49,7 +49,7 @@ QUEUE_KEYS = (
         "spark.sparkd.usersTakeTurns",
         "whether the users of a queue take turns in starting drivers. Without queues, this defines the queue `default`",
         Field(Policy, "users_take_turns"),
-        v.boolean,
+        v.parse_boolean,
         M,
     ),
     Key(
@@ -70,13 +70,13 @@ QUEUE_KEYS = (
         DEADLOCK_PREVENTION,
         "whether a Spark driver starts only together with a reservation for its first executor. One driver can always start",
         Field(Policy, "deadlock_prevention"),
-        v.boolean,
+        v.parse_boolean,
         M,
     ),
 )
 
 
-def percent(text: str) -> float:
+def parse_percentage(text: str) -> float:
     """Parse a percentage such as 25, 12.5 or 25%."""
     number = text.strip().removesuffix("%").strip()
     if not re.fullmatch(r"[0-9]{1,3}(\.[0-9]+)?", number) or float(number) > 100:
@@ -84,7 +84,12 @@ def percent(text: str) -> float:
     return float(number)
 
 
-SETTINGS: dict[str, v.Parser] = {"guarantee": percent, "maximum": percent, "order": v.Choice(("fifo", "fair")), "preemptible": v.boolean}
+SETTINGS: dict[str, v.Parser] = {
+    "guarantee": parse_percentage,
+    "maximum": parse_percentage,
+    "order": v.Choice(("fifo", "fair")),
+    "preemptible": v.parse_boolean,
+}
 NO_SUCH_KEY = f"no such key; a queue has the settings {', '.join(SETTINGS)}, as in {PREFIX}etl.guarantee"
 
 
@@ -116,13 +121,13 @@ def parse_queues(properties: Mapping[str, str]) -> tuple[tuple[Queue, ...], dict
     return tuple(queues.values()), errors
 
 
-def fractions(properties: Mapping[str, str]) -> dict[str, str]:
+def fractional_share_warnings(properties: Mapping[str, str]) -> dict[str, str]:
     """Return a warning for each share that looks like a fraction: it is below 1 without a percent sign, or 1 if no share is larger."""
     shares = {}
     for key, text in properties.items():
         with contextlib.suppress(ValueError):
             if key.endswith((".guarantee", ".maximum")):
-                shares[key] = percent(text)
+                shares[key] = parse_percentage(text)
     return {
         key: f"is read as {share:g}% of the cluster; write {share * 100:g} for {share * 100:g}%, or {share:g}% to keep the value"
         for key, share in shares.items()

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 
-def next_letter(letters: Iterator[str]) -> str:
+def read_escaped_character(letters: Iterator[str]) -> str:
     """Return the character after a backslash unchanged. This is the default escape handler."""
     return next(letters, "")
 
 
-def split(
+def split_quoted_words(
     text: str,
     escaping: tuple[str, ...],
-    escaped: Callable[[Iterator[str]], str] = next_letter,
+    escaped: Callable[[Iterator[str]], str] = read_escaped_character,
     blank: Callable[[str], bool] = str.isspace,
     comments: bool = False,
     closed: bool = False,

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 
 from ..settings import WorkerSettings
 from . import values as v
-from .key import Field, Key, M, W, idle, refused
+from .key import Field, Key, M, W, not_applicable_key, rejected_key
 
 AUTHENTICATE = "spark.authenticate"
 AUTH_SECRET = "spark.authenticate.secret"  # noqa: S105 This is the name of a key.
@@ -44,19 +44,21 @@ SPARK_AUTHENTICATION = (
         AUTHENTICATE,
         f"whether all peers of Spark's RPC, such as applications and spark-submit, must authenticate with {AUTH_SECRET}",
         "false",
-        v.boolean,
+        v.parse_boolean,
         better="cluster-mode drivers receive the secret, which Apache's Worker removes from their settings",
     ),
     Key(AUTH_SECRET, f"secret that daemons and applications share; required by {AUTHENTICATE}", secret=True),
-    Key(CRYPTO, f"whether Spark's RPC is encrypted with AES; requires {AUTHENTICATE}. If false, peers use SASL", "false", v.boolean),
+    Key(CRYPTO, f"whether Spark's RPC is encrypted with AES; requires {AUTHENTICATE}. If false, peers use SASL", "false", v.parse_boolean),
     Key(CIPHER, f"{GCM} (recommended) or {CTR}; daemons and applications must use the same cipher", CTR),
     Key(ENGINE_VERSION, "version of the key derivation, 1 or 2 (recommended); daemons and applications must use the same version", "1"),
-    Key(SASL_FALLBACK, f"whether peers may use unencrypted SASL although {CRYPTO} is set", "true", v.boolean),
+    Key(SASL_FALLBACK, f"whether peers may use unencrypted SASL although {CRYPTO} is set", "true", v.parse_boolean),
     *(
-        idle(name, f"does nothing without {AUTHENTICATE}, and is rejected with it: {_WEAK_SASL}", "false", shared=True, same=True)
+        not_applicable_key(
+            name, f"does nothing without {AUTHENTICATE}, and is rejected with it: {_WEAK_SASL}", "false", shared=True, same=True
+        )
         for name in ("spark.authenticate.enableSaslEncryption", "spark.network.sasl.serverAlwaysEncrypt")
     ),
-    idle("spark.sparkd.requireEncryption", "masters and workers always encrypt the connection between them"),
+    not_applicable_key("spark.sparkd.requireEncryption", "masters and workers always encrypt the connection between them"),
 )
 
 WEB_SECURITY = (
@@ -81,7 +83,7 @@ WEB_SECURITY = (
         SEPARATE_USERS,
         f"whether each user in {USERS_FILE} has a Spark secret and a Unix account of their own. Masters and workers must agree",
         "false",
-        v.boolean,
+        v.parse_boolean,
     ),
     Key(
         LAUNCHER,
@@ -97,16 +99,16 @@ WEB_SECURITY = (
         roles=W,
     ),
     Key(REST_KEY_FILE, "file with the key that signs bearer tokens, in Base64URL; takes precedence over JWSFilter's secretKey", roles=M),
-    refused("spark.ssl.enabled", _NO_KEY_STORES, "false"),
-    refused("spark.ssl.standalone.enabled", _NO_KEY_STORES, "false"),
-    idle("spark.ssl.ui.*", f"read by applications; the daemons use {WEB_KEY_FILE}", shared=True, same=True),
-    idle("spark.ssl.historyServer.*", "read by the history server", shared=True, same=True),
-    refused("spark.ui.filters", f"sparkd cannot load Java servlet filters; set {USERS_FILE} to require a login", harmless=("",)),
-    refused("spark.acls.enable", f"sparkd has roles instead of Spark's access control lists; set {USERS_FILE}", "false"),
+    rejected_key("spark.ssl.enabled", _NO_KEY_STORES, "false"),
+    rejected_key("spark.ssl.standalone.enabled", _NO_KEY_STORES, "false"),
+    not_applicable_key("spark.ssl.ui.*", f"read by applications; the daemons use {WEB_KEY_FILE}", shared=True, same=True),
+    not_applicable_key("spark.ssl.historyServer.*", "read by the history server", shared=True, same=True),
+    rejected_key("spark.ui.filters", f"sparkd cannot load Java servlet filters; set {USERS_FILE} to require a login", harmless=("",)),
+    rejected_key("spark.acls.enable", f"sparkd has roles instead of Spark's access control lists; set {USERS_FILE}", "false"),
 )
 
 ZOOKEEPER_SECURITY = (
-    Key(ZOOKEEPER_TLS, "whether to connect to ZooKeeper with TLS", "false", v.boolean, M),
+    Key(ZOOKEEPER_TLS, "whether to connect to ZooKeeper with TLS", "false", v.parse_boolean, M),
     Key(
         ZOOKEEPER_CA_FILE,
         "PEM file with the CA certificates that verify ZooKeeper's servers; each server's certificate must contain its name or address "
@@ -115,7 +117,7 @@ ZOOKEEPER_SECURITY = (
         shown="the system's CA certificates",
     ),
     Key(ZOOKEEPER_KEY_FILE, "PEM file with the master's private key and client certificate for ZooKeeper", roles=M, shown="none"),
-    refused(
+    rejected_key(
         "zookeeper.client.secure",
         f"sparkd does not use the Java ZooKeeper client, so the connection would be unencrypted; set {ZOOKEEPER_TLS} instead",
         "false",
@@ -124,23 +126,23 @@ ZOOKEEPER_SECURITY = (
 )
 
 
-def conflicts(texts: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+def find_auth_conflicts(texts: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield each key whose value conflicts with the other authentication settings, and the reason. `texts` maps keys to unparsed values."""
 
-    def text(name: str) -> str:
+    def normalized_value(name: str) -> str:
         return texts.get(name, "").strip().lower()
 
-    if text(AUTHENTICATE) != "true":
-        if text(CRYPTO) == "true":
+    if normalized_value(AUTHENTICATE) != "true":
+        if normalized_value(CRYPTO) == "true":
             yield CRYPTO, f"needs {AUTHENTICATE}=true, because the encryption keys are derived from {AUTH_SECRET}"
         return
-    if not text(AUTH_SECRET):
+    if not normalized_value(AUTH_SECRET):
         yield AUTHENTICATE, f"needs {AUTH_SECRET}, with the same value as the applications; generate one with: openssl rand -hex 32"
     for name, reason in _REJECTED_WITH_AUTHENTICATION.items():
-        if text(name) == "true":
+        if normalized_value(name) == "true":
             yield name, f"not supported: {reason}"
-    if text(CRYPTO) == "true":
-        if text(CIPHER) not in ("", GCM.lower(), CTR.lower()):
+    if normalized_value(CRYPTO) == "true":
+        if normalized_value(CIPHER) not in ("", GCM.lower(), CTR.lower()):
             yield CIPHER, f"not valid; allowed: {GCM} or {CTR}"
-        if text(ENGINE_VERSION) not in ("", "1", "2"):
+        if normalized_value(ENGINE_VERSION) not in ("", "1", "2"):
             yield ENGINE_VERSION, "not valid; allowed: 1 or 2"

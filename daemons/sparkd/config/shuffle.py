@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ..settings import ShuffleSettings
 from . import values as v
-from .security import spark_auth
+from .security import read_spark_auth
 from .security_keys import AUTH_SECRET
 from .sources import ParsedConfig
 
@@ -12,7 +12,7 @@ from .sources import ParsedConfig
 OF_THE_SERVICE = ("spark.shuffle.", "spark.network.", "spark.authenticate")
 
 
-def shuffle(found: ParsedConfig) -> ShuffleSettings | None:
+def parse_shuffle_settings(found: ParsedConfig) -> ShuffleSettings | None:
     """Return the shuffle service settings, or None if the service is disabled.
 
     An invalid value causes a warning instead of an error, because applications read the same keys.
@@ -21,22 +21,22 @@ def shuffle(found: ParsedConfig) -> ShuffleSettings | None:
         return None
     port = ShuffleSettings().port
     try:
-        port = v.port(found.value("spark.shuffle.service.port") or str(port))
+        port = v.port(found.parsed_value("spark.shuffle.service.port") or str(port))
     except ValueError as error:
-        found.idle("spark.shuffle.service.port", str(error))
+        found.warn_invalid_value("spark.shuffle.service.port", str(error))
     return ShuffleSettings(
         port,
-        start=bool(found.value("spark.sparkd.worker.startShuffleService")),
+        start=bool(found.parsed_value("spark.sparkd.worker.startShuffleService")),
         clean=_is_true(found, "spark.storage.cleanupFilesAfterExecutorExit"),
         keep_rdds=_is_true(found, "spark.shuffle.service.fetch.rdd.enabled"),
         properties=tuple(
             (name, setting.text)
             for name, setting in found.settings.items()
-            if setting.given and name.startswith(OF_THE_SERVICE) and not name.startswith(AUTH_SECRET)
+            if setting.is_explicit and name.startswith(OF_THE_SERVICE) and not name.startswith(AUTH_SECRET)
         ),
-        auth=spark_auth(found),
+        auth=read_spark_auth(found),
     )
 
 
 def _is_true(found: ParsedConfig, name: str) -> bool:
-    return str(found.value(name)).strip().lower() == "true"
+    return str(found.parsed_value(name)).strip().lower() == "true"

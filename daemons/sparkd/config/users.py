@@ -21,8 +21,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
-from ..core.ownership import Role, User, folded
-from .files import FILE_LIMIT, FileProblem, private
+from ..core.ownership import Role, User, normalize_email_case
+from .files import FILE_LIMIT, FileProblem, read_private_bytes
 
 log = logging.getLogger(__name__)
 
@@ -42,27 +42,27 @@ class UserList:
     invalid: tuple[int, ...] = ()
 
     @cached_property
-    def _by_folded(self) -> dict[str, list[str]]:
+    def _names_by_folded_case(self) -> dict[str, list[str]]:
         index: dict[str, list[str]] = {}
         for name in (*self.users, *sorted(self.removed)):
-            index.setdefault(folded(name), []).append(name)
+            index.setdefault(normalize_email_case(name), []).append(name)
         return index
 
-    def spellings(self, name: str) -> list[str]:
+    def find_case_variants(self, name: str) -> list[str]:
         """Return the listed and removed names that equal `name` if the case of an address is ignored."""
-        return self._by_folded.get(folded(name), [])
+        return self._names_by_folded_case.get(normalize_email_case(name), [])
 
-    def is_ambiguous(self, name: str) -> bool:
+    def is_ambiguous_name(self, name: str) -> bool:
         """Return whether several listed users have this address, so that only an exact match counts."""
-        return sum(one in self.users for one in self.spellings(name)) > 1
+        return sum(one in self.users for one in self.find_case_variants(name)) > 1
 
-    def stored_name(self, name: str) -> str:
+    def canonical_user_name(self, name: str) -> str:
         """Return the file's spelling of a name, or else `name`. An exact match comes first, then a removed user, then a sole listed one."""
-        found = self.spellings(name)
+        found = self.find_case_variants(name)
         return found[-1] if found and name not in found and (len(found) == 1 or found[-1] in self.removed) else name
 
 
-def parse(text: str) -> UserList:
+def parse_users_file(text: str) -> UserList:
     """Parse a users file. Empty lines and # comments are ignored."""
     users, removed, invalid = {}, set(), []
     for number, each in enumerate(map(str.strip, text.splitlines()), 1):
@@ -70,9 +70,9 @@ def parse(text: str) -> UserList:
             continue
         if match := _LINE.fullmatch(each):
             name, hashed, role, account, queues, grants, secret, salt = match.groups("")
-            services = tuple(grant for grant in _items(grants) if not grant.startswith(_MANAGES))
-            manages = tuple(grant.removeprefix(_MANAGES) for grant in _items(grants) if grant.startswith(_MANAGES))
-            users[name] = User(name, Role(role), hashed, account, secret, _items(queues), services, salt, manages)
+            services = tuple(grant for grant in _split_comma_list(grants) if not grant.startswith(_MANAGES))
+            manages = tuple(grant.removeprefix(_MANAGES) for grant in _split_comma_list(grants) if grant.startswith(_MANAGES))
+            users[name] = User(name, Role(role), hashed, account, secret, _split_comma_list(queues), services, salt, manages)
         elif each.endswith(REMOVED) and each.count(":") == 2:
             removed.add(each.removesuffix(REMOVED))
         else:
@@ -80,14 +80,14 @@ def parse(text: str) -> UserList:
     return UserList(users, frozenset(removed - users.keys()), tuple(invalid))
 
 
-def line(user: User) -> str:
+def format_user_line(user: User) -> str:
     """Return a user's line, without the line break."""
     grants = (*user.grants, *(_MANAGES + name for name in user.manages))
     work = (user.account, ",".join(user.queues), ",".join(grants), user.secret) if user.secret else ()
     return ":".join((user.name, user.password_hash, user.role, *(work or filter(None, [user.salt]))))
 
 
-def _items(text: str) -> tuple[str, ...]:
+def _split_comma_list(text: str) -> tuple[str, ...]:
     return tuple(filter(None, text.split(",")))
 
 
@@ -99,7 +99,7 @@ class UsersFile:
         self._version: tuple[int, ...] | None = None
         self._list = UserList()
 
-    def current(self) -> UserList:
+    def current_users(self) -> UserList:
         """Return the file's contents. The result is the same object until the file changes, and a call then costs one stat(2)."""
         try:
             found = self._path.stat()
@@ -109,10 +109,10 @@ class UsersFile:
         if version != self._version:
             self._version = version
             try:
-                if len(data := private(self._path)) > FILE_LIMIT:
+                if len(data := read_private_bytes(self._path)) > FILE_LIMIT:
                     data = data.rpartition(b"\n")[0]  # A truncated line would give its user a short secret.
                     log.error("event=users_file_invalid file=%s why=only the first %d bytes are read", self._path, FILE_LIMIT)
-                self._list = parse(data.decode("utf-8", "replace"))
+                self._list = parse_users_file(data.decode("utf-8", "replace"))
             except FileProblem as error:
                 self._list = UserList()
                 log.error("event=users_file_unreadable why=%s", error)

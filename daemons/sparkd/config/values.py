@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from ..shared.byte_sizes import size
+from ..shared.byte_sizes import parse_size
 
 _TIME = re.compile(r"(-?[0-9]{1,19})([a-z]+)?")
 TIME_UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0}
@@ -21,7 +21,7 @@ INT_MAX = 2**31 - 1
 TOKEN_KEY_BYTES = 32
 
 
-def seconds(text: str, unit: str = "s") -> float:
+def parse_duration_s(text: str, unit: str = "s") -> float:
     """Parse a duration and return it in seconds. `unit` applies to a number without a suffix."""
     match = _TIME.fullmatch(text.strip().lower())
     suffix = (match.group(2) or unit) if match else ""
@@ -30,26 +30,26 @@ def seconds(text: str, unit: str = "s") -> float:
     return int(match.group(1)) * TIME_UNITS[suffix]
 
 
-def store_size(text: str) -> int:
+def parse_store_size(text: str) -> int:
     """Parse the size limit of the state store and return it in bytes. The minimum is 1 MiB, the size of the largest possible record."""
-    found = size(text)
+    found = parse_size(text)
     if found < 1 << 20:
         raise ValueError("at least 1m; a bare number is bytes, so give the unit: 64m or 128m")
     return found
 
 
-def memory_mb(text: str) -> int:
+def parse_memory_mb(text: str) -> int:
     """Parse a memory size and return it in MiB.
 
     A size below 1 MiB is rejected, because the user probably forgot the unit (WorkerArguments.checkWorkerMemory).
     """
-    found = size(text) >> 20
+    found = parse_size(text) >> 20
     if found <= 0:
         raise ValueError("at least 1m; a bare number is bytes, so give the unit: 512m or 2g")
     return found
 
 
-def boolean(text: str) -> bool:
+def parse_boolean(text: str) -> bool:
     """Parse "true" or "false", ignoring case."""
     found = {"true": True, "false": False}.get(text.strip().lower())
     if found is None:
@@ -101,7 +101,7 @@ class Seconds:
 
     def __call__(self, text: str) -> float:
         """Return the duration in seconds. Raises ValueError."""
-        found = seconds(text, self.unit)
+        found = parse_duration_s(text, self.unit)
         if found < self.least:
             raise ValueError(f"a time of at least {self.least:g} s, as in 60s or 2min")
         return found
@@ -123,9 +123,9 @@ class Pattern:
         return text
 
 
-def regexes(text: str) -> tuple[str, ...]:
+def parse_regexes(text: str) -> tuple[str, ...]:
     """Parse a comma-separated list of regular expressions."""
-    found = words(text)
+    found = parse_comma_list(text)
     for item in found:
         try:
             re.compile(item)
@@ -134,15 +134,15 @@ def regexes(text: str) -> tuple[str, ...]:
     return found
 
 
-def words(text: str) -> tuple[str, ...]:
+def parse_comma_list(text: str) -> tuple[str, ...]:
     """Split a comma-separated list, and strip whitespace from each item."""
     return tuple(word.strip() for word in text.split(",") if word.strip())
 
 
-def quorum_servers(text: str) -> tuple[tuple[str, int, int], ...]:
+def parse_quorum_servers(text: str) -> tuple[tuple[str, int, int], ...]:
     """Parse a comma-separated list of HOST:PEER_PORT:ELECTION_PORT."""
     servers = []
-    for word in words(text):
+    for word in parse_comma_list(text):
         match = re.fullmatch(r"(\S+):(\d{1,5}):(\d{1,5})", word, re.ASCII)
         if match is None or not all(0 < int(port) <= 65535 for port in match.groups()[1:]):
             raise ValueError("use HOST:PEER_PORT:ELECTION_PORT, such as zk2:2888:3888, and separate the servers with commas")
@@ -150,22 +150,22 @@ def quorum_servers(text: str) -> tuple[tuple[str, int, int], ...]:
     return tuple(servers)
 
 
-def absolute_paths(text: str) -> tuple[str, ...]:
+def parse_absolute_paths(text: str) -> tuple[str, ...]:
     """Split a list of absolute paths at commas and colons."""
-    paths = words(text.replace(":", ","))
+    paths = parse_comma_list(text.replace(":", ","))
     if not all(path.startswith("/") for path in paths):
         raise ValueError("expected absolute paths, separated by commas or colons")
     return paths
 
 
-def line(text: str) -> str:
+def parse_single_line(text: str) -> str:
     """Return the stripped text, which must be a single line."""
     if "\n" in text or "\0" in text:
         raise ValueError("a single line of text")
     return text.strip()
 
 
-def token_key(text: str) -> bytes:
+def parse_token_key(text: str) -> bytes:
     """Return a JWS key given in Base64URL (org.apache.spark.ui.JWSFilter, parameter secretKey)."""
     plain = text.strip().rstrip("=")
     try:
@@ -177,21 +177,21 @@ def token_key(text: str) -> bytes:
     return key
 
 
-def master_url(text: str) -> tuple[tuple[str, int], ...]:
+def parse_master_url(text: str) -> tuple[tuple[str, int], ...]:
     """Return the host and port of each master in a URL such as spark://h1:7077,h2:7077 (Utils.parseStandaloneMasterUrls)."""
     allowed = "spark://host:port, or a comma-separated list such as spark://h1:7077,h2:7077"
     if not text.startswith("spark://"):
         raise ValueError(allowed)
     found = []
     for item in text.removeprefix("spark://").split(","):
-        address = endpoint(item.strip(), 0)
+        address = parse_endpoint(item.strip(), 0)
         if address is None or address[1] == 0:
             raise ValueError(f"{allowed}; {item!r} is not host:port")
         found.append(address)
     return tuple(dict.fromkeys(found))
 
 
-def web_url(text: str) -> str:
+def parse_web_url(text: str) -> str:
     """Return a URL without a trailing slash. The scheme defaults to http. Raises ValueError."""
     url = text.strip().rstrip("/")
     url = url if "://" in url else f"http://{url}"
@@ -200,17 +200,17 @@ def web_url(text: str) -> str:
     return url
 
 
-def proxy_url(text: str) -> str:
+def parse_proxy_url(text: str) -> str:
     """Return a URL, or only a path prefix as Spark also allows, without a trailing slash. Raises ValueError."""
     if re.fullmatch(r"/(?!/)[A-Za-z0-9/._~%-]*", text.strip()):
         return text.strip().rstrip("/")
     try:
-        return web_url(text)
+        return parse_web_url(text)
     except ValueError:
         raise ValueError("a URL like https://host/spark, or a path like /spark") from None
 
 
-def endpoint(text: str, default_port: int) -> tuple[str, int] | None:
+def parse_endpoint(text: str, default_port: int) -> tuple[str, int] | None:
     """Parse host, host:port or [address]:port into (host, port). Return None for any other text."""
     match = re.fullmatch(r"(?P<host>[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(?::(?P<port>[0-9]{1,5}))?", text)
     if match is None:
@@ -219,7 +219,7 @@ def endpoint(text: str, default_port: int) -> tuple[str, int] | None:
     return (match["host"].strip("[]"), number) if number <= 65535 else None
 
 
-def host(text: str) -> str:
+def parse_host(text: str) -> str:
     """Validate a host name or IP address, and return it without IPv6 brackets."""
     plain = text.strip()
     if not re.fullmatch(r"[A-Za-z0-9._-]+|[0-9A-Fa-f:.]+|\[[0-9A-Fa-f:.]+\]", plain):

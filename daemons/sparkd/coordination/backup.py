@@ -53,7 +53,7 @@ class Backup:
     raws: Mapping[tuple[str, str], bytes]  # Encoded records by (kind, node name).
     version: int = 0  # Version of the znode that every commit updates. Only a master's snapshot file sets this field; 0 means unknown.
 
-    def records(self) -> list[records.Decoded]:
+    def decoded_records(self) -> list[records.Decoded]:
         """Return the decoded records, sorted by kind and then in the order in which they were first stored."""
         found = [records.decode(raw, kind, name) for (kind, name), raw in self.raws.items()]
         return sorted(found, key=lambda one: (one.kind, one.order, one.id))
@@ -66,7 +66,7 @@ def encode(backup: Backup) -> bytes:
     head |= {"made_ms": backup.made_ms, "led": backup.led, "mode": backup.mode}
     if backup.version:
         head["version"] = backup.version
-    raw = json.dumps({**head, "sha256": _sum(head, rows), "records": rows}, indent=0, ensure_ascii=True).encode() + b"\n"
+    raw = json.dumps({**head, "sha256": _compute_checksum(head, rows), "records": rows}, indent=0, ensure_ascii=True).encode() + b"\n"
     if len(raw) > LIMIT:
         raise BadBackup(f"the backup would have {len(raw)} bytes, which exceeds the limit of {LIMIT}")
     return raw
@@ -89,7 +89,7 @@ def decode(raw: bytes) -> Backup:
         isinstance(row, list) and len(row) == 3 and all(isinstance(one, str) for one in row) for row in rows
     ):
         raise BadBackup("the backup's record list is malformed")
-    if sha256 != _sum(value, rows):
+    if sha256 != _compute_checksum(value, rows):
         raise BadBackup("the backup's checksum does not match: the file is truncated or was modified")
     try:
         backup = Backup(
@@ -106,7 +106,7 @@ def decode(raw: bytes) -> Backup:
     numbers = (backup.number, backup.made_ms, backup.version)
     if (
         not isinstance(backup.cluster_id, str)
-        or not epochs.valid_id(backup.cluster_id)
+        or not epochs.is_valid_cluster_id(backup.cluster_id)
         or not all(type(one) is int and one >= 0 for one in numbers)
     ):
         raise BadBackup("the backup has an invalid cluster id, epoch number, timestamp or version")
@@ -116,15 +116,15 @@ def decode(raw: bytes) -> Backup:
         try:
             records.decode(text, kind, name)
         except records.Unreadable as error:
-            raise BadBackup(f"{kind} {records.id_of(name)}: {error}") from None
+            raise BadBackup(f"{kind} {records.node_name_to_record_id(name)}: {error}") from None
     return backup
 
 
-def _sum(head: Mapping[str, Any], rows: Sequence[Sequence[str]]) -> str:
+def _compute_checksum(head: Mapping[str, Any], rows: Sequence[Sequence[str]]) -> str:
     return hashlib.sha256(json.dumps([sorted(head.items()), rows], ensure_ascii=True).encode()).hexdigest()
 
 
-def floor(backup: Backup, now_ms: int) -> int:
+def min_epoch_after_restore(backup: Backup, now_ms: int) -> int:
     """Return a minimum epoch number for the restored cluster, higher than the epoch of any leader elected since the backup.
 
     Each new leader has a higher epoch number. Workers keep the highest number that they have seen, and reject a leader with a lower number.
@@ -137,7 +137,7 @@ def floor(backup: Backup, now_ms: int) -> int:
     return number
 
 
-def over(kind: str, record: Record) -> bool:
+def is_inactive_record(kind: str, record: Record) -> bool:
     """Return whether a record is inactive: a finished driver or application, a dead worker, or internal bookkeeping (kind "meta")."""
     if kind == "driver":
         return record.get("state") in ("FINISHED", "FAILED", "KILLED", "ERROR")
@@ -146,16 +146,16 @@ def over(kind: str, record: Record) -> bool:
     return kind == "meta" or (kind == "worker" and record.get("state") == "DEAD")
 
 
-def active_ids(found: Iterable[records.Decoded]) -> list[str]:
+def active_record_ids(found: Iterable[records.Decoded]) -> list[str]:
     """Return the ids of schedules, and of active drivers, applications and workers. Executors belong to an application, and are omitted."""
-    return [one.id for one in found if _is_schedule(one) or (one.kind != "executor" and not over(one.kind, one.record))]
+    return [one.id for one in found if _is_schedule(one) or (one.kind != "executor" and not is_inactive_record(one.kind, one.record))]
 
 
 def _is_schedule(record: records.Decoded) -> bool:
-    return schedule_records.kind_of(record.kind, record.id) == schedule_records.KIND
+    return schedule_records.effective_record_kind(record.kind, record.id) == schedule_records.KIND
 
 
-def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> list[str]:
+def find_restore_blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> list[str]:
     """Return the ids of the records that prevent restoring cluster `cluster_id` into the store.
 
     Schedules, and unfinished drivers and applications, block a restore. Applications whose name is in `ignored` never count, in any state.
@@ -163,48 +163,48 @@ def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> l
     Live workers alone do not block a restore, because workers also register with a new, empty cluster. There is one exception: the store
     already belongs to `cluster_id` and holds finished drivers or applications. That cluster is in use, and a restore would roll it back.
     """
-    found = store.records()
+    found = store.decoded_records()
     if not store.cluster_id:  # An import writes the cluster id last, so any records here were left by an interrupted import.
-        return active_ids(found)
+        return active_record_ids(found)
     work = [record for record in found if record.kind in ("driver", "application")]
     work = [one for one in work if one.kind == "driver" or one.record.get("description", {}).get("name") not in ignored]
     work += filter(_is_schedule, found)
     in_service = bool(work) and store.cluster_id == cluster_id
-    return active_ids(work) or (active_ids(found) if in_service else [])
+    return active_record_ids(work) or (active_record_ids(found) if in_service else [])
 
 
-def restored_from(store: Backup, backup: Backup) -> bool:
+def is_restored_from_backup(store: Backup, backup: Backup) -> bool:
     """Return whether the store's cluster was last restored from this backup."""
     raw = store.raws.get(COUNTERS)
-    return store.cluster_id == backup.cluster_id and raw is not None and _counters(raw).record.get("copied_ms") == backup.made_ms
+    return store.cluster_id == backup.cluster_id and raw is not None and _decode_counters(raw).record.get("copied_ms") == backup.made_ms
 
 
-def with_origin(backup: Backup) -> dict[tuple[str, str], bytes]:
+def records_with_backup_time(backup: Backup) -> dict[tuple[str, str], bytes]:
     """Return the backup's records, with the backup's time added to the COUNTERS record.
 
-    `restored_from` later reads that time to recognize which backup was restored.
+    `is_restored_from_backup` later reads that time to recognize which backup was restored.
     """
     raws = dict(backup.raws)
     if COUNTERS in raws:
-        counters = _counters(raws[COUNTERS])
+        counters = _decode_counters(raws[COUNTERS])
         raws[COUNTERS] = records.encode(*COUNTERS, counters.order, {**counters.record, "copied_ms": backup.made_ms})
     return raws
 
 
-def _counters(raw: bytes) -> records.Decoded:
+def _decode_counters(raw: bytes) -> records.Decoded:
     return records.decode(raw, *COUNTERS)
 
 
-def missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> list[str]:
+def report_missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> list[str]:
     """Return the report on the unfinished drivers and schedules that have an upload whose hash is not in `stored`.
 
     The report names up to `most` drivers.
     """
-    found = backup.records()
-    active = [one for one in found if one.kind == "driver" and not over(one.kind, one.record)]
+    found = backup.decoded_records()
+    active = [one for one in found if one.kind == "driver" and not is_inactive_record(one.kind, one.record)]
     ids = [one.id for one in active if _lacks_uploads(one.record.get("description", {}), stored)]
     names = [one.id.removeprefix(schedule_records.PREFIX) for one in found if _is_schedule(one) and _lacks_uploads(one.record, stored)]
-    report = _report_drivers(ids, most)
+    report = _describe_missing_driver_files(ids, most)
     if names:
         report.append(f"Schedules whose uploaded files are missing on this master: {', '.join(names)}. Submit these schedules again.")
     return report
@@ -214,7 +214,7 @@ def _lacks_uploads(record: Record, stored: Collection[str]) -> bool:
     return any(upload["sha256"] not in stored for upload in record.get("uploads", ()))
 
 
-def _report_drivers(ids: Sequence[str], most: int) -> list[str]:
+def _describe_missing_driver_files(ids: Sequence[str], most: int) -> list[str]:
     if not ids:
         return []
     return [
@@ -224,10 +224,10 @@ def _report_drivers(ids: Sequence[str], most: int) -> list[str]:
     ]
 
 
-def summary(backup: Backup) -> list[str]:
+def format_summary(backup: Backup) -> list[str]:
     """Return a human-readable summary of the backup as a list of lines."""
     counts: dict[str, Counter[str]] = {}
-    for one in backup.records():
+    for one in backup.decoded_records():
         if one.kind != "meta":
             counts.setdefault(one.kind, Counter())[str(one.record.get("state"))] += 1
     when = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(backup.made_ms / 1000))
@@ -236,6 +236,6 @@ def summary(backup: Backup) -> list[str]:
     lines += [
         f"{kind}s: {', '.join(f'{count} {state}' for state, count in sorted(states.items()))}" for kind, states in sorted(counts.items())
     ]
-    if names := [one.id.removeprefix(schedule_records.PREFIX) for one in backup.records() if _is_schedule(one)]:
+    if names := [one.id.removeprefix(schedule_records.PREFIX) for one in backup.decoded_records() if _is_schedule(one)]:
         lines.append(f"schedules: {', '.join(sorted(names))}")
     return lines if counts or names else [*lines, "no records"]

@@ -31,7 +31,7 @@ class BackupFile:
     time_s: float
 
 
-def file_name(cluster_id: str, time_s: float) -> str:
+def backup_file_name(cluster_id: str, time_s: float) -> str:
     """Return the name of a cluster's backup from the Unix time `time_s`."""
     return f"{datetime.fromtimestamp(time_s, UTC).strftime(_TIME_FORMAT)}-{cluster_id}.json"
 
@@ -49,7 +49,7 @@ def list_files(directory: Path) -> list[BackupFile]:
     return backups
 
 
-def newest_age_s(directory: Path, now_s: float) -> float | None:
+def newest_backup_age_s(directory: Path, now_s: float) -> float | None:
     """Return the age of the newest backup, or None if there is none or the directory cannot be read. This call blocks."""
     try:
         backups = list_files(directory)
@@ -60,5 +60,5 @@ def newest_age_s(directory: Path, now_s: float) -> float | None:
 
 
 def is_overdue(age_s: float | None, uptime_s: float) -> bool:
-    """Return whether a master that started `uptime_s` ago should have a newer backup. `age_s` is the result of `newest_age_s`."""
+    """Return whether a master that started `uptime_s` ago should have a newer backup. `age_s` is the result of `newest_backup_age_s`."""
     return uptime_s > STARTUP_GRACE_S and (age_s is None or age_s > MAX_AGE_S)

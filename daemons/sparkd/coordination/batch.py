@@ -30,7 +30,7 @@ class RecordIndex:
     orders: dict[Key, int] = field(default_factory=dict)
     last: int = 0
 
-    def encode(self, batch: Sequence[Write]) -> list[Put]:
+    def encode_writes(self, batch: Sequence[Write]) -> list[Put]:
         """Encode a batch, keeping only the last write to each record.
 
         Raises RecordTooLarge, or StoreUnavailable if a record cannot be serialized as JSON.
@@ -55,7 +55,7 @@ class RecordIndex:
                 raise StoreUnavailable(f"cannot serialize a record as JSON: {error}") from error
         return puts
 
-    def stored(self, puts: Iterable[Put]) -> None:
+    def record_committed_writes(self, puts: Iterable[Put]) -> None:
         """Update the index with writes that have become durable."""
         for put in puts:
             if put.raw is None:
@@ -65,7 +65,7 @@ class RecordIndex:
                 self.last = max(self.last, put.order)
 
 
-def split(items: Iterable[T], limit: int, size_of: Callable[[T], int]) -> list[list[T]]:
+def split_by_size(items: Iterable[T], limit: int, size_of: Callable[[T], int]) -> list[list[T]]:
     """Split the items into chunks of at most `limit` bytes.
 
     An item larger than `limit` gets its own chunk. If there are no items, the result is one empty chunk.

@@ -26,7 +26,7 @@ class Counter:
         self.directory = directory
         self.lock = files.Lock(directory / "lock")
 
-    def prepare(self) -> None:
+    def create_directory(self) -> None:
         """Create the directory. Raises Misconfigured if it cannot be created or is not writable."""
         fix = f"set {self.key} to another directory, or give this user write access"
         try:
@@ -36,22 +36,22 @@ class Counter:
         if not os.access(self.directory, os.R_OK | os.W_OK | os.X_OK):
             raise Misconfigured(f"{self.directory} is not writable by this user; {fix}")
 
-    def mark(self) -> epochs.ClusterIdRecord | None:
+    def read_cluster_id_record(self) -> epochs.ClusterIdRecord | None:
         """Return the cluster id record, or None if there is none. Raises Misconfigured, OSError."""
-        raw = files.read(self.directory / "cluster", LIMIT)
+        raw = files.read_with_limit(self.directory / "cluster", LIMIT)
         if raw is None:
             return None
         try:
-            return epochs.decode(raw)
+            return epochs.decode_cluster_record(raw)
         except epochs.BadCluster as error:
             raise Misconfigured(
                 f"{self.directory / 'cluster'}: {error}. Use the sparkd version that wrote it, or another directory"
             ) from None
 
-    def number(self) -> int:
+    def read_epoch_number(self) -> int:
         """Return the last epoch number, or 0 if there has been no election. Raises Misconfigured, OSError."""
         path = self.directory / "epoch"
-        raw = files.read(path, LIMIT)
+        raw = files.read_with_limit(path, LIMIT)
         if raw is None:
             return 0
         try:
@@ -65,20 +65,20 @@ class Counter:
             )
         return number
 
-    def advance(self) -> Epoch:
+    def increment_epoch(self) -> Epoch:
         """Increment the epoch number durably. The caller must hold the lock. Raises Misconfigured, OSError."""
-        mark = self.mark()
+        mark = self.read_cluster_id_record()
         if mark is None:
             mark = epochs.new_cluster_record()
-            files.replace(self.directory / "cluster", epochs.encode(mark))
-        number = max(self.number(), mark.floor) + 1
-        files.replace(self.directory / "epoch", json.dumps({"number": number}).encode() + b"\n")
+            files.replace_atomically(self.directory / "cluster", epochs.encode_cluster_record(mark))
+        number = max(self.read_epoch_number(), mark.floor) + 1
+        files.replace_atomically(self.directory / "epoch", json.dumps({"number": number}).encode() + b"\n")
         return Epoch(mark.cluster_id, number)
 
-    def seed(self, mark: epochs.ClusterIdRecord) -> None:
+    def write_cluster_id_record(self, mark: epochs.ClusterIdRecord) -> None:
         """Write the cluster id record. The caller must hold the lock. Raises OSError."""
-        files.replace(self.directory / "cluster", epochs.encode(mark))
+        files.replace_atomically(self.directory / "cluster", epochs.encode_cluster_record(mark))
 
-    def still(self, epoch: Epoch) -> bool:
+    def is_still_leader(self, epoch: Epoch) -> bool:
         """Return whether this process holds the lock and no other leader was elected since `epoch`. Raises OSError, Misconfigured."""
-        return self.lock.holds() and self.number() == epoch.number
+        return self.lock.is_lock_held() and self.read_epoch_number() == epoch.number

@@ -35,17 +35,17 @@ def new_cluster_record() -> ClusterIdRecord:
     return ClusterIdRecord(uuid.uuid4().hex)
 
 
-def valid_id(cluster_id: str) -> bool:
+def is_valid_cluster_id(cluster_id: str) -> bool:
     """Return whether a string is a valid cluster id: 1 to 64 letters, digits, underscores, dots and hyphens."""
     return _ID.fullmatch(cluster_id) is not None
 
 
-def encode(mark: ClusterIdRecord) -> bytes:
+def encode_cluster_record(mark: ClusterIdRecord) -> bytes:
     """Serialize a cluster id record."""
     return json.dumps({"format": FORMAT, "cluster_id": mark.cluster_id, "floor": mark.floor}).encode() + b"\n"
 
 
-def decode(raw: bytes) -> ClusterIdRecord:
+def decode_cluster_record(raw: bytes) -> ClusterIdRecord:
     """Parse a cluster id record. Raises BadCluster."""
     try:
         value = json.loads(raw[: LIMIT + 1]) if len(raw) <= LIMIT else None
@@ -56,7 +56,7 @@ def decode(raw: bytes) -> ClusterIdRecord:
     if value.get("format") != FORMAT:
         raise BadCluster(f"the cluster id record has format {value.get('format')!r}, but this version of sparkd reads only format {FORMAT}")
     cluster_id, floor = value.get("cluster_id"), value.get("floor")
-    if not isinstance(cluster_id, str) or not valid_id(cluster_id):
+    if not isinstance(cluster_id, str) or not is_valid_cluster_id(cluster_id):
         raise BadCluster("the cluster id record has no valid cluster_id field")
     if isinstance(floor, bool) or not isinstance(floor, int) or floor < 0:
         raise BadCluster("the cluster id record has no valid floor field")

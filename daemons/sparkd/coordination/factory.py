@@ -24,10 +24,10 @@ def make_engine(settings: RecoverySettings) -> Engine:
 
             return NoneEngine(settings)
         case "CUSTOM":
-            return _custom(settings)
+            return _create_custom_engine(settings)
 
 
-def _custom(settings: RecoverySettings) -> Engine:
+def _create_custom_engine(settings: RecoverySettings) -> Engine:
     """Create a custom engine by calling the factory in spark.deploy.recoveryMode.factory (module:attribute). Raises Misconfigured."""
     key = f"spark.deploy.recoveryMode.factory={settings.factory!r}"
     module, colon, attribute = settings.factory.partition(":")

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
-from .waiting import settle
+from .waiting import complete_future
 
 T = TypeVar("T")
 
@@ -27,7 +27,7 @@ def sync_directory(path: Path) -> None:
         os.close(handle)
 
 
-def replace(path: Path, raw: bytes, *, durable: bool = True, directory_too: bool = True, mode: int = 0o640) -> None:
+def replace_atomically(path: Path, raw: bytes, *, durable: bool = True, directory_too: bool = True, mode: int = 0o640) -> None:
     """Replace a file atomically. The umask applies to `mode`. Raises OSError, in which case the old content is kept."""
     temporary = path.with_name(f".{path.name}.new")
     handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC | os.O_NOFOLLOW, mode)
@@ -46,7 +46,7 @@ def replace(path: Path, raw: bytes, *, durable: bool = True, directory_too: bool
         sync_directory(path.parent)
 
 
-def read(path: Path, limit: int) -> bytes | None:
+def read_with_limit(path: Path, limit: int) -> bytes | None:
     """Return up to `limit` + 1 bytes of a file, or None if the file does not exist. Raises OSError."""
     try:
         with path.open("rb") as file:
@@ -56,7 +56,7 @@ def read(path: Path, limit: int) -> bytes | None:
 
 
 class Lock:
-    """An exclusive lock on a file, held until `release` is called or the process exits.
+    """An exclusive lock on a file, held until `release_lock` is called or the process exits.
 
     This is an open file description lock (F_OFD_SETLK in fcntl(2)). Like lockf, it is a byte-range lock and works over NFS. Unlike lockf,
     it stays locked when the process closes another descriptor of the file. Two Lock objects in one process also exclude each other.
@@ -66,7 +66,7 @@ class Lock:
         self.path = path
         self.handle = -1
 
-    def acquire(self) -> bool:
+    def try_acquire_lock(self) -> bool:
         """Try to lock the file without waiting. Return False if another holder has the lock. Raises OSError (ENOLCK: no lock support)."""
         if self.handle >= 0:
             return True
@@ -82,7 +82,7 @@ class Lock:
         self.handle = handle
         return True
 
-    def holds(self) -> bool:
+    def is_lock_held(self) -> bool:
         """Return whether the lock is held and its file has not been deleted or replaced. Raises OSError."""
         if self.handle < 0:
             return False
@@ -93,7 +93,7 @@ class Lock:
         mine = os.fstat(self.handle)
         return (mine.st_dev, mine.st_ino) == (there.st_dev, there.st_ino)
 
-    def release(self) -> None:
+    def release_lock(self) -> None:
         """Release the lock."""
         handle, self.handle = self.handle, -1
         if handle >= 0:
@@ -105,20 +105,20 @@ class IoThread:
 
     def __init__(self, name: str) -> None:
         self._jobs: queue.SimpleQueue[tuple[Callable[[], Any], asyncio.AbstractEventLoop, asyncio.Future[Any]] | None] = queue.SimpleQueue()
-        threading.Thread(target=self._run, name=name, daemon=True).start()
+        threading.Thread(target=self._process_queued_calls, name=name, daemon=True).start()
 
-    async def run(self, function: Callable[[], T]) -> T:
+    async def run_on_io_thread(self, function: Callable[[], T]) -> T:
         """Run a function on the thread and return its result. Cancelling the caller does not stop the function."""
         loop = asyncio.get_running_loop()
         future: asyncio.Future[T] = loop.create_future()
         self._jobs.put((function, loop, future))
         return await future
 
-    def end(self) -> None:
+    def stop_thread(self) -> None:
         """Stop the thread after the queued functions have run."""
         self._jobs.put(None)
 
-    def _run(self) -> None:
+    def _process_queued_calls(self) -> None:
         while (job := self._jobs.get()) is not None:
             function, loop, future = job
             value: Any = None
@@ -128,4 +128,4 @@ class IoThread:
             except Exception as raised:
                 error = raised
             with contextlib.suppress(RuntimeError):  # The event loop may already be closed.
-                loop.call_soon_threadsafe(settle, future, value, error)
+                loop.call_soon_threadsafe(complete_future, future, value, error)

@@ -10,7 +10,7 @@ from typing import Any
 
 from ..core.values import Record
 from ..settings import RecoverySettings
-from ..shared.secret_keys import is_redacted, redact, redact_arguments
+from ..shared.secret_keys import is_redacted_name, redact, redact_arguments
 from . import epoch, records
 from .api import CoordinationError, Misconfigured, StoreUnavailable
 from .counter import Counter
@@ -24,24 +24,24 @@ HIDDEN = "*********(redacted)"
 State = dict[str, Any]
 
 
-def read(settings: RecoverySettings) -> State:
+def read_store_state(settings: RecoverySettings) -> State:
     """Return the store's records as JSON data, with environment variables and secrets redacted. Raises CoordinationError."""
     match settings.mode:
         case "ZOOKEEPER":
             from .zookeeper.short_session import run_in_session
 
-            return asyncio.run(run_in_session(settings, CONNECT_TIMEOUT_S, _from_zookeeper))
+            return asyncio.run(run_in_session(settings, CONNECT_TIMEOUT_S, _read_zookeeper_state))
         case "FILESYSTEM":
             if settings.directory is None:
                 raise Misconfigured("spark.deploy.recoveryDirectory is not set")
-            return _filesystem(settings.directory)
+            return _read_filesystem_state(settings.directory)
         case "NONE":
-            return _none(settings.state_dir)
+            return _read_none_mode_state(settings.state_dir)
         case _:
             raise Misconfigured(f"cannot read the store in recoveryMode {settings.mode}: only the custom engine can read its format")
 
 
-def render(state: State) -> str:
+def format_store_state(state: State) -> str:
     """Format the result of `read` as human-readable text, with one line per record."""
     lines = [f"{state['mode']} {state['place']}"]
     lines.append(f"cluster {state['cluster_id'] or '-'}, epoch {state['epoch']}, leader {state['leader'] or 'none'}")
@@ -59,24 +59,24 @@ def render(state: State) -> str:
     return "\n".join(re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]", "?", line) for line in lines)
 
 
-def hide(value: Any, key: str = "") -> Any:
+def redact_secrets(value: Any, key: str = "") -> Any:
     """Return a copy of a record's value with secrets redacted."""
     if key == "environment" and isinstance(value, dict):
         return dict.fromkeys(value, HIDDEN)
-    if isinstance(value, str | int | float) and (is_redacted(key) or (key == "payload" and value)):
+    if isinstance(value, str | int | float) and (is_redacted_name(key) or (key == "payload" and value)):
         return HIDDEN
     if isinstance(value, str):
         return redact(value)
     if isinstance(value, dict):
-        return {name: hide(inner, name) for name, inner in value.items()}
+        return {name: redact_secrets(inner, name) for name, inner in value.items()}
     if isinstance(value, list) and key in ("argv", "arguments", "java_options"):
         return list(redact_arguments(map(str, value)))
     if isinstance(value, list):
-        return [hide(inner, key) for inner in value]
+        return [redact_secrets(inner, key) for inner in value]
     return value
 
 
-def _state(mode: str, place: str) -> State:
+def _empty_store_state(mode: str, place: str) -> State:
     return {
         "mode": mode,
         "place": place,
@@ -90,92 +90,92 @@ def _state(mode: str, place: str) -> State:
     }
 
 
-def _row(kind: str, record_id: str, order: int, record: Record) -> State:
-    return {"kind": kind, "id": record_id, "order": order, "record": hide(record)}
+def _build_record_row(kind: str, record_id: str, order: int, record: Record) -> State:
+    return {"kind": kind, "id": record_id, "order": order, "record": redact_secrets(record)}
 
 
-async def _from_zookeeper(bridge: Any, place: layout.StoreLocation) -> State:
+async def _read_zookeeper_state(bridge: Any, place: layout.StoreLocation) -> State:
     from .zookeeper.client import NoNode
 
-    state = _state("ZOOKEEPER", f"{place.hosts}{place.base}")
+    state = _empty_store_state("ZOOKEEPER", f"{place.hosts}{place.base}")
 
-    async def children(path: str) -> list[str]:
+    async def list_child_znodes(path: str) -> list[str]:
         try:
-            return sorted(await bridge.children(path))
+            return sorted(await bridge.list_children(path))
         except NoNode:
             return []
 
-    if await bridge.exists(place.base) is None:
+    if await bridge.stat_if_exists(place.base) is None:
         return state
-    await bridge.sync(place.base)
-    mark, commit = await bridge.read([place.cluster, place.commit])
+    await bridge.sync_with_zookeeper_leader(place.base)
+    mark, commit = await bridge.read_znodes([place.cluster_id_path, place.commit_znode_path])
     if mark:
         try:
-            state["cluster_id"] = epoch.decode(mark).cluster_id
+            state["cluster_id"] = epoch.decode_cluster_record(mark).cluster_id
         except epoch.BadCluster as error:
-            state["unreadable"].append({"kind": "cluster", "id": place.cluster, "why": str(error)})
-    state["epoch"] = layout.decode_commit(commit or b"")[2]
-    line = layout.election_order(await children(place.election))
-    found = [layout.decode_latch(raw) for raw in await bridge.read([f"{place.election}/{name}" for name in line]) if raw]
+            state["unreadable"].append({"kind": "cluster", "id": place.cluster_id_path, "why": str(error)})
+    state["epoch"] = layout.decode_commit_znode(commit or b"")[2]
+    line = layout.sort_in_election_order(await list_child_znodes(place.election_path))
+    found = [layout.decode_latch(raw) for raw in await bridge.read_znodes([f"{place.election_path}/{name}" for name in line]) if raw]
     state["masters"] = [address.url for address in found if address]
     state["leader"] = state["masters"][0] if state["masters"] else ""
-    state["set_aside"] = [f"{place.set_aside}/{name}" for name in await children(place.set_aside)]
-    for kind in await children(place.records):
-        names = await children(place.kind(kind))
-        for name, raw in zip(names, await bridge.read([f"{place.kind(kind)}/{name}" for name in names]), strict=True):
+    state["set_aside"] = [f"{place.quarantine_path}/{name}" for name in await list_child_znodes(place.quarantine_path)]
+    for kind in await list_child_znodes(place.records_path):
+        names = await list_child_znodes(place.record_kind_path(kind))
+        for name, raw in zip(names, await bridge.read_znodes([f"{place.record_kind_path(kind)}/{name}" for name in names]), strict=True):
             if raw is None:
                 continue  # The record was deleted after it was listed.
             try:
                 record = records.decode(raw, kind, name)
             except records.Unreadable as error:
-                state["unreadable"].append({"kind": kind, "id": records.id_of(name), "why": str(error)})
+                state["unreadable"].append({"kind": kind, "id": records.node_name_to_record_id(name), "why": str(error)})
             else:
-                state["records"].append(_row(record.kind, record.id, record.order, record.record))
+                state["records"].append(_build_record_row(record.kind, record.id, record.order, record.record))
     state["records"].sort(key=lambda row: (row["kind"], row["order"]))
     return state
 
 
-def _filesystem(path: Path) -> State:
-    state = _state("FILESYSTEM", str(path))
+def _read_filesystem_state(path: Path) -> State:
+    state = _empty_store_state("FILESYSTEM", str(path))
     if not path.is_dir():
         return state
     try:
-        _add_epoch(state, path)
+        _add_cluster_id_and_epoch(state, path)
         # A running leader moves entries from the journal files into record files. Read the journals first. In the opposite order, an entry
         # that is moved between the two reads would be missed.
-        replayed = [(journal, *directory.replay(journal)) for journal in directory.journals(path)]
+        replayed = [(journal, *directory.read_journal_writes(journal)) for journal in directory.list_journals(path)]
         found, unreadable = directory.read_records(path)
         for journal, puts, why in replayed:
             for put in puts:
-                directory.apply(found, put)
+                directory.apply_journal_write(found, put)
             if why:
                 state["unreadable"].append({"kind": "journal", "id": journal.name, "why": why})
-        state["unreadable"] += [{"kind": kind, "id": records.id_of(name), "why": why} for kind, name, why in unreadable]
+        state["unreadable"] += [{"kind": kind, "id": records.node_name_to_record_id(name), "why": why} for kind, name, why in unreadable]
         aside = path / "set-aside"
         state["set_aside"] = sorted(str(entry) for entry in aside.iterdir()) if aside.is_dir() else []
-        leader = filesystem.read_leader(path)
+        leader = filesystem.read_leader_file(path)
     except OSError as error:
         raise StoreUnavailable(f"{error.filename or path}: {error.strerror}") from None
     inside = sorted(found.values(), key=lambda record: (record.kind, record.order))
-    state["records"] = [_row(record.kind, record.id, record.order, record.record) for record in inside]
+    state["records"] = [_build_record_row(record.kind, record.id, record.order, record.record) for record in inside]
     if leader is not None:
         state["leader"] = leader[0].url
         state["masters"] = [leader[0].url]
     return state
 
 
-def _none(path: Path) -> State:
-    state = _state("NONE", str(path))
+def _read_none_mode_state(path: Path) -> State:
+    state = _empty_store_state("NONE", str(path))
     if path.is_dir() and os.access(path, os.R_OK | os.X_OK):
-        _add_epoch(state, path)
+        _add_cluster_id_and_epoch(state, path)
     return state
 
 
-def _add_epoch(state: State, path: Path) -> None:
+def _add_cluster_id_and_epoch(state: State, path: Path) -> None:
     counter = Counter(path)
-    mark = counter.mark()
+    mark = counter.read_cluster_id_record()
     state["cluster_id"] = mark.cluster_id if mark else ""
-    state["epoch"] = counter.number()
+    state["epoch"] = counter.read_epoch_number()
 
 
-__all__ = ["CoordinationError", "State", "hide", "read", "render"]
+__all__ = ["CoordinationError", "State", "format_store_state", "read_store_state", "redact_secrets"]

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeVar
 
 from ..core.values import Epoch
-from ..util.clock import boot_s
+from ..util.clock import seconds_since_boot
 from . import lease
 from .api import Engine, Interrupted, Listener, MasterAddress, Misconfigured, NotLeader
 
@@ -35,10 +35,10 @@ AnyTerm = TypeVar("AnyTerm", bound=Term)
 class LeasedEngine(Engine, Generic[AnyTerm]):
     """Base class for engines whose leader holds a lease, a time-limited permission to act as leader.
 
-    A subclass runs the election and calls `_begin`, `_extend_lease` and `_depose`.
+    A subclass runs the election and calls `_begin_term`, `_extend_lease` and `_end_leadership`.
     """
 
-    def __init__(self, store: str, clock: Callable[[], float] = boot_s) -> None:
+    def __init__(self, store: str, clock: Callable[[], float] = seconds_since_boot) -> None:
         """Initialize the engine as a standby. `store` is the store's name in messages."""
         self.clock = clock
         self._store_name = store
@@ -57,7 +57,7 @@ class LeasedEngine(Engine, Generic[AnyTerm]):
 
     def lease_left_s(self) -> float:
         """Return the remaining lease time in seconds, or 0.0 if this master is not the leader."""
-        return self._lease.left(self.clock()) if self._term is not None else 0.0
+        return self._lease.remaining_lease_s(self.clock()) if self._term is not None else 0.0
 
     def _describe_term(self) -> dict[str, object]:
         """Return the fields of `describe` that concern the current term."""
@@ -70,23 +70,23 @@ class LeasedEngine(Engine, Generic[AnyTerm]):
             "elections": self._elections,
         }
 
-    def _started_listener(self) -> Listener:
+    def _require_listener(self) -> Listener:
         if self._listener is None:
             raise RuntimeError("the engine has not been started")
         return self._listener
 
     # --- the term -----------------------------------------------------------------------------------------------------
 
-    def _begin(self, term: AnyTerm, sent: float, lease_s: float) -> None:
+    def _begin_term(self, term: AnyTerm, sent: float, lease_s: float) -> None:
         """Make this master the leader, and start its lease.
 
         The lease counts from `sent`, the time at which this master sent the write that won the election.
         """
         self._term = term
-        self._lease = lease.NO_LEASE.extended(sent, lease_s)
+        self._lease = lease.NO_LEASE.with_extended_expiry(sent, lease_s)
         self._elections += 1
         log.info("event=elected epoch=%d cluster=%s", term.epoch.number, term.epoch.cluster_id)
-        self._started_listener().on_elected(term.epoch)
+        self._require_listener().on_elected(term.epoch)
 
     def _extend_lease(self, sent: float, lease_s: float) -> bool:
         """Renew the leader's lease after the store confirmed a write that was sent at time `sent`.
@@ -94,20 +94,20 @@ class LeasedEngine(Engine, Generic[AnyTerm]):
         Return True if the leader was suspended because its lease had expired, and has now resumed.
         """
         # The lease may have expired without the listener being notified yet. Report the expiry first, and only then renew the lease.
-        self._suspend_when_due()
+        self._suspend_if_lease_expired()
         term = self._term
         if term is None:
             return False
-        self._lease = self._lease.extended(sent, lease_s)
+        self._lease = self._lease.with_extended_expiry(sent, lease_s)
         self._write_confirmed.set()
         if not term.suspended or self.lease_left_s() <= 0:
             return False
         term.suspended = False
         log.warning("event=resumed epoch=%d", term.epoch.number)
-        self._started_listener().on_resumed()
+        self._require_listener().on_resumed()
         return True
 
-    def _suspend_when_due(self) -> None:
+    def _suspend_if_lease_expired(self) -> None:
         """Pause this master's leadership and notify the listener, if the lease (the time for which it may act as leader) has expired."""
         term = self._term
         if term is None or term.suspended or self.lease_left_s() > 0:
@@ -115,9 +115,9 @@ class LeasedEngine(Engine, Generic[AnyTerm]):
         term.suspended = True
         why = f"{self._store_name} did not respond before the lease expired"
         log.warning("event=suspended epoch=%d why=%r", term.epoch.number, why)
-        self._started_listener().on_suspended(why)
+        self._require_listener().on_suspended(why)
 
-    def _depose(self, why: str) -> None:
+    def _end_leadership(self, why: str) -> None:
         """End this master's leadership immediately and notify the listener. Does nothing on a standby."""
         self._lease = lease.NO_LEASE
         term, self._term = self._term, None
@@ -126,38 +126,38 @@ class LeasedEngine(Engine, Generic[AnyTerm]):
         term.why = why
         term.over.set()
         log.warning("event=deposed epoch=%d why=%r", term.epoch.number, why)
-        self._started_listener().on_deposed(why)
+        self._require_listener().on_deposed(why)
 
-    def _misconfigured(self, error: Misconfigured) -> None:
+    def _report_misconfiguration(self, error: Misconfigured) -> None:
         """End the term and report a fatal configuration error to the listener."""
         log.error("event=misconfigured why=%r", str(error))
-        self._depose(str(error))
-        self._started_listener().on_misconfigured(error)
+        self._end_leadership(str(error))
+        self._require_listener().on_misconfigured(error)
 
-    def _led_by(self, leader: MasterAddress | None) -> None:
+    def _report_leader_change(self, leader: MasterAddress | None) -> None:
         """Notify the listener if the leader has changed."""
         if leader != self._leader:
             self._leader = leader
             log.info("event=leader url=%s", leader.url if leader else "")
-            self._started_listener().on_leader(leader)
+            self._require_listener().on_leader(leader)
 
     # --- leader-only operations ---------------------------------------------------------------------------------------
 
-    def _leading(self) -> AnyTerm:
+    def _require_leadership(self) -> AnyTerm:
         """Return the current leadership term. Raises NotLeader on a standby, and Interrupted if the leader's lease has expired."""
         if self._term is None:
             raise NotLeader("this master is not the leader")
-        self._check(self._term)
+        self._require_active_term(self._term)
         return self._term
 
-    def _check(self, term: AnyTerm, ignore_lease: bool = False) -> None:
+    def _require_active_term(self, term: AnyTerm, ignore_lease: bool = False) -> None:
         """Raise NotLeader if `term` has ended. Raise Interrupted if the lease has expired, unless `ignore_lease` is set."""
         if term is not self._term:
             raise NotLeader(f"leadership was lost: {term.why}")
         if not ignore_lease and (term.suspended or self.lease_left_s() <= 0):
             raise Interrupted(f"leadership is suspended: {self._store_name} is not responding")
 
-    async def _within_term(self, term: AnyTerm, work: Awaitable[T]) -> T:
+    async def _await_while_leader(self, term: AnyTerm, work: Awaitable[T]) -> T:
         """Return the result of `work`. If this master loses leadership first, cancel `work` and raise NotLeader."""
         task: asyncio.Future[T] = asyncio.ensure_future(work)
         over: asyncio.Future[bool] = asyncio.ensure_future(term.over.wait())

@@ -39,16 +39,16 @@ class NoneEngine(LeasedEngine[Term]):
         """Start the task that makes this master the leader once it has locked the state directory."""
         self._me, self._listener = me, listener
         self._worker = IoThread("sparkd-state-dir")
-        self.counter.prepare()
-        self._task = asyncio.create_task(self._run(self._worker))
+        self.counter.create_directory()
+        self._task = asyncio.create_task(self._run_election_loop(self._worker))
 
-    async def _run(self, worker: IoThread) -> None:
+    async def _run_election_loop(self, worker: IoThread) -> None:
         logged = ""
         while not self._stop.is_set():
             try:
-                epoch = await worker.run(self._elect)
+                epoch = await worker.run_on_io_thread(self._try_to_become_leader)
             except Misconfigured as error:
-                self._misconfigured(error)
+                self._report_misconfiguration(error)
                 return
             except OSError as error:
                 epoch, why = None, f"{error.strerror}: {error.filename}"
@@ -57,16 +57,16 @@ class NoneEngine(LeasedEngine[Term]):
             if self._stop.is_set():
                 return
             if epoch is not None:
-                self._begin(Term(epoch), self.clock(), LEASE_S)
-                self._led_by(self._me)
+                self._begin_term(Term(epoch), self.clock(), LEASE_S)
+                self._report_leader_change(self._me)
                 return
             if why != logged:
                 logged = why
                 log.warning("event=waiting why=%r", why)
             await wait_until_set(self._stop, POLL_S)
 
-    def _elect(self) -> Epoch | None:
-        return self.counter.advance() if self.counter.lock.acquire() else None
+    def _try_to_become_leader(self) -> Epoch | None:
+        return self.counter.increment_epoch() if self.counter.lock.try_acquire_lock() else None
 
     async def wait_for_confirmed_write(self) -> None:
         """Return immediately, because there is no store."""
@@ -77,31 +77,31 @@ class NoneEngine(LeasedEngine[Term]):
 
     async def load(self) -> Loaded:
         """Return an empty result, because this mode stores no records."""
-        self._leading()
+        self._require_leadership()
         return Loaded(())
 
     async def commit(self, batch: Sequence[Write], request_id: str) -> None:  # noqa: ARG002 - Required by the interface.
         """Validate the records as the other engines do, then discard them."""
         began = time.monotonic()
-        self._leading()
-        self._known.stored(self._known.encode(batch))
+        self._require_leadership()
+        self._known.record_committed_writes(self._known.encode_writes(batch))
         self._last_commit_ms = (time.monotonic() - began) * 1000
 
     async def step_down(self) -> None:
         """End the term and release the lock."""
         self._stop.set()
         if self._term is not None:
-            self._depose("stepping down")
-            self._led_by(None)
+            self._end_leadership("stepping down")
+            self._report_leader_change(None)
         if self._task is not None:
             await asyncio.wait([self._task], timeout=0.5)
-        self.counter.lock.release()
+        self.counter.lock.release_lock()
 
     async def close(self) -> None:
         """Step down and stop the I/O thread."""
         await self.step_down()
         if self._worker is not None:
-            self._worker.end()
+            self._worker.stop_thread()
 
     def masters(self) -> tuple[MasterAddress, ...]:
         """Return this master's address, because there are no other masters."""

@@ -15,27 +15,29 @@ from .api import SetAside
 READ_LIMIT = 100
 
 
-def name(kind: str, node: str, number: int) -> str:
+def quarantine_entry_name(kind: str, node: str, number: int) -> str:
     """Return the name under which a record is quarantined. `number` is the current leader's epoch number."""
     return f"{kind}~{node}~{number}"
 
 
-def found(names: Iterable[str], parent: str, contents: Mapping[str, bytes | None], known: Iterable[SetAside]) -> list[SetAside]:
+def list_quarantined_records(
+    names: Iterable[str], parent: str, contents: Mapping[str, bytes | None], known: Iterable[SetAside]
+) -> list[SetAside]:
     """Return the quarantined records under `parent`, except those in `known`. `contents` has the bytes of the records that were read."""
     seen = {item.where for item in known}
     return [
-        SetAside(*_kind_and_id(one), _reason(one, contents.get(one)), f"{parent}/{one}")
+        SetAside(*_parse_kind_and_id(one), _quarantine_reason(one, contents.get(one)), f"{parent}/{one}")
         for one in sorted(names)
         if f"{parent}/{one}" not in seen
     ]
 
 
-def _kind_and_id(given: str) -> tuple[str, str]:
+def _parse_kind_and_id(given: str) -> tuple[str, str]:
     kind, _, rest = given.partition("~")
-    return kind, records.id_of(rest.rpartition("~")[0] or rest)
+    return kind, records.node_name_to_record_id(rest.rpartition("~")[0] or rest)
 
 
-def _reason(given: str, raw: bytes | None) -> str:
+def _quarantine_reason(given: str, raw: bytes | None) -> str:
     kind, _, rest = given.partition("~")
     if raw is None or kind == "journal":
         return "quarantined by an earlier leader"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 
-def has_joined(election: Mapping[str, object]) -> bool:
+def has_joined_election(election: Mapping[str, object]) -> bool:
     """Return whether a master takes part in the election. `election` is the result of Engine.describe()."""
     if election.get("withdrawn"):
         return False

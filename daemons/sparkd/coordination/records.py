@@ -41,12 +41,12 @@ class Decoded:
     record: Record
     size: int = field(default=0, compare=False)  # Size of the JSON body in bytes.
 
-    def stored(self) -> StoredRecord:
+    def to_stored_record(self) -> StoredRecord:
         """Return the record as a StoredRecord, the type from which the leader rebuilds the cluster state."""
         return StoredRecord(self.kind, self.id, self.record, self.size)
 
 
-def _sum(kind: str, record_id: str, order: int, body: bytes) -> str:
+def _compute_checksum(kind: str, record_id: str, order: int, body: bytes) -> str:
     # The checksum input starts with a hand-formatted JSON list. Keep that text identical to json.dumps([FORMAT, kind, record_id, order]).
     # Any difference would invalidate the checksums of records that are already stored.
     return hashlib.sha256(f"[{FORMAT}, {_quoted(kind)}, {_quoted(record_id)}, {order}]\n".encode() + body).hexdigest()
@@ -58,7 +58,7 @@ def encode(kind: str, record_id: str, order: int, record: Record | bytes) -> byt
     Raises RecordTooLarge, or ValueError or TypeError if the record cannot be serialized as JSON.
     """
     body = record if isinstance(record, bytes) else json.dumps(record, separators=(",", ":"), allow_nan=False).encode()
-    checksum = _sum(kind, record_id, order, body)
+    checksum = _compute_checksum(kind, record_id, order, body)
     head = f'{{"format":{FORMAT},"kind":{_quoted(kind)},"id":{_quoted(record_id)},"order":{order},"sha256":"{checksum}"}}'
     raw = b"%b\n%b\n" % (head.encode(), body)
     if len(raw) - len(body) > HEAD_LIMIT:
@@ -77,7 +77,7 @@ def decode(raw: bytes, kind: str, name: str) -> Decoded:
     first, newline, rest = raw.partition(b"\n")
     if len(first) > HEAD_LIMIT or not newline:
         raise Unreadable("the record has no valid header")
-    head = _object(first, "the record has no valid header")
+    head = _parse_json_object(first, "the record has no valid header")
     version = head.get("format")
     if version != FORMAT:
         newer = isinstance(version, int) and not isinstance(version, bool) and version > FORMAT
@@ -90,11 +90,11 @@ def decode(raw: bytes, kind: str, name: str) -> Decoded:
     if head.get("kind") != kind or not isinstance(record_id, str) or isinstance(order, bool) or not isinstance(order, int):
         raise Unreadable("the header has the wrong kind, or an invalid id or order")
     body = rest.removesuffix(b"\n")
-    if head.get("sha256") != _sum(kind, record_id, order, body):
+    if head.get("sha256") != _compute_checksum(kind, record_id, order, body):
         raise Unreadable("wrong checksum: the record is truncated or was modified")
-    if node_name(record_id) != name:
+    if record_id_to_node_name(record_id) != name:
         raise Unreadable("the id in the header does not match the node or file name")
-    return Decoded(kind, record_id, order, _object(body, "the body is not a JSON object"), len(body))
+    return Decoded(kind, record_id, order, _parse_json_object(body, "the body is not a JSON object"), len(body))
 
 
 class Parser:
@@ -103,24 +103,24 @@ class Parser:
     def __init__(self) -> None:
         self._parsed: dict[tuple[str, str], tuple[bytes, Decoded]] = {}
 
-    def decode(self, raw: bytes, kind: str, name: str) -> Decoded:
+    def decode_with_cache(self, raw: bytes, kind: str, name: str) -> Decoded:
         """Decode a record. If its bytes have not changed, return the cached object."""
         before = self._parsed.pop((kind, name), None)
         parsed = before[1] if before is not None and before[0] == raw else decode(raw, kind, name)
         self._parsed[kind, name] = raw, parsed
         return parsed
 
-    def raws(self) -> dict[tuple[str, str], bytes]:
+    def cached_raw_records(self) -> dict[tuple[str, str], bytes]:
         """Return the cached bytes, by kind and name."""
         return {key: raw for key, (raw, _) in self._parsed.items()}
 
-    def only(self, keys: Container[tuple[str, str]]) -> tuple[StoredRecord, ...]:
+    def prune_and_list_records(self, keys: Container[tuple[str, str]]) -> tuple[StoredRecord, ...]:
         """Evict all records whose (kind, name) is not in `keys`, and return the remaining records."""
         self._parsed = {key: one for key, one in self._parsed.items() if key in keys}
-        return tuple(one.stored() for _, one in self._parsed.values())
+        return tuple(one.to_stored_record() for _, one in self._parsed.values())
 
 
-def _object(raw: bytes, message: str) -> Record:
+def _parse_json_object(raw: bytes, message: str) -> Record:
     try:
         value = json.loads(str(raw, "utf-8"))
     except (ValueError, RecursionError):
@@ -130,7 +130,7 @@ def _object(raw: bytes, message: str) -> Record:
     return value
 
 
-def node_name(record_id: str) -> str:
+def record_id_to_node_name(record_id: str) -> str:
     """Return a safe node or file name for a record id. The id is escaped or hashed if it is too long or has special characters."""
     if len(record_id) <= NAME_LIMIT and _PLAIN.fullmatch(record_id):
         return record_id
@@ -142,6 +142,6 @@ def node_name(record_id: str) -> str:
     return name
 
 
-def id_of(name: str) -> str:
+def node_name_to_record_id(name: str) -> str:
     """Return the record id for a node or file name. A hashed name cannot be reversed and is returned unchanged."""
     return unquote(name)

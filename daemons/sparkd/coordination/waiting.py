@@ -21,7 +21,7 @@ async def wait_until_set(event: asyncio.Event, timeout_s: float) -> bool:
     return event.is_set()
 
 
-def settle(future: asyncio.Future[Any], value: Any, error: BaseException | None) -> None:
+def complete_future(future: asyncio.Future[Any], value: Any, error: BaseException | None) -> None:
     """Set a future's result or exception, unless the future was cancelled."""
     if future.done():
         return

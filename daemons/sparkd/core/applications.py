@@ -11,9 +11,9 @@ from dataclasses import replace
 
 from . import attempts, backoff, computed_executors, executor_failures, ids, limits, memory_limits, stale_restore
 from .backoff import LASTING_S as LASTING_S
-from .backoff import is_stable
+from .backoff import is_executor_stable
 from .effects import Answer, EndProcess, ForgetApplication, LaunchExecutor, NotifyApplication
-from .entities import ENDED_EXECUTORS, Application, Claim, EndedExecutor, Executor, Worker, shortened, written
+from .entities import ENDED_EXECUTORS, Application, Claim, EndedExecutor, Executor, Worker, json_size_bytes, truncate_message
 from .events import (
     ApplicationConfirmed,
     ApplicationLine,
@@ -23,12 +23,19 @@ from .events import (
     RequestExecutors,
     UnregisterApplication,
 )
-from .ownership import scoped
-from .resources import named, needs_of, request_of, unfit
+from .ownership import scope_key_to_owner
+from .resources import build_resource_request, format_resource_addresses, to_hashable_amounts, validate_resource_amounts
 from .scheduling import queues
 from .scheduling.queues import Size
 from .scheduling.reservations import Tier
-from .scheduling.scheduler import Demand, Shape, limit, order_workers, plan_executors, split_executors
+from .scheduling.scheduler import (
+    Demand,
+    Shape,
+    limit_or_unlimited,
+    plan_cores_per_worker,
+    sort_workers_by_policy,
+    split_cores_into_executors,
+)
 from .state import ClusterState
 from .states import ApplicationState, ExecutorState, WorkerState
 from .transitions import ApplicationEvent, ExecutorEvent
@@ -69,55 +76,57 @@ ENDS = {
 def register(cluster: ClusterState, event: RegisterApplication, now: Now) -> None:
     """Register an application. A repeated registration from the same address gets the existing application id."""
     description = event.description
-    why = _validate(description) or attempts.rejection(cluster, description)
-    address = scoped(description.owner, description.address)
+    why = _validate_description(description) or attempts.past_attempt_rejection_reason(cluster, description)
+    address = scope_key_to_owner(description.owner, description.address)
     known = cluster.application_at.get(address) if address else None
     if not why and known is not None and cluster.applications[known].description.payload != description.payload:
         # The address is already registered, but with a different application description. A new driver has therefore replaced the old
         # driver at this address. Finish the old application, because the new driver cannot use its executors.
-        _finish(cluster, cluster.applications[known], ApplicationEvent.FINISHED, now, "another driver registered at its address")
+        _finish_application(
+            cluster, cluster.applications[known], ApplicationEvent.FINISHED, now, "another driver registered at its address"
+        )
         known = None
     if not why and known is not None:
         cluster.counters["duplicate_applications"] += 1
         # The driver is registering again because the previous leader did not reply. This also proves that the driver is alive.
-        _confirm(cluster, cluster.applications[known], now)
-        cluster.effect(Answer(event.token, True, f"Registered app {description.name} with ID {known}", known))
-        cluster.effect(NotifyApplication(known, "registered"))
+        _mark_driver_responsive(cluster, cluster.applications[known], now)
+        cluster.queue_outgoing_message(Answer(event.token, True, f"Registered app {description.name} with ID {known}", known))
+        cluster.queue_outgoing_message(NotifyApplication(known, "registered"))
         return
     driver = cluster.drivers.get(description.driver_id)
     if driver is not None and description.queue in ("", driver.description.queue):
         # The driver's queue was valid at submission. If the queue has been removed since then, the application runs in `default`.
         description = replace(description, queue=driver.description.queue)
     else:
-        why = why or queues.validate_name(cluster.policy.queues, description.queue)
+        why = why or queues.validate_queue_name(cluster.policy.queues, description.queue)
     number = cluster.numbers.applications
-    app_id = ids.application_id(cluster.policy, now.wall_ms, number, description.name, cluster.application_id_used)
+    app_id = ids.generate_application_id(cluster.policy, now.wall_ms, number, description.name, cluster.is_application_id_used)
     application = Application(app_id, number, description, now.wall_ms)
     application.profiles = {description.profile.id: description.profile}
     application.targets = {description.profile.id: description.initial_executors}
     full = "" if why else limits.admit_application(cluster, application, now)
     if why or full:
         cluster.counters["refused_applications"] += 1
-        cluster.effect(Answer(event.token, False, why or full, full=bool(full)))
+        cluster.queue_outgoing_message(Answer(event.token, False, why or full, full=bool(full)))
         return
     cluster.numbers = replace(cluster.numbers, applications=number + 1)
     cluster.add_application(application)
     if address:
         cluster.application_at[address] = app_id
-    cluster.touch("meta", "counters")
-    cluster.touch("application", app_id)
-    cluster.note(f"application {app_id}", "-", application.state, "registered")
+    cluster.mark_record_changed("meta", "counters")
+    cluster.mark_record_changed("application", app_id)
+    cluster.log_transition(f"application {app_id}", "-", application.state, "registered")
     cluster.counters["applications"] += 1
-    cluster.effect(Answer(event.token, True, f"Registered app {description.name} with ID {app_id}", app_id))
-    cluster.effect(NotifyApplication(app_id, "registered"))
-    resize(cluster, application)
-    sync_demands(cluster, application)
+    cluster.queue_outgoing_message(Answer(event.token, True, f"Registered app {description.name} with ID {app_id}", app_id))
+    cluster.queue_outgoing_message(NotifyApplication(app_id, "registered"))
+    resize_next_executors(cluster, application)
+    sync_executor_demands(cluster, application)
 
 
-def _validate(description: ApplicationDescription) -> str:
+def _validate_description(description: ApplicationDescription) -> str:
     if len(description.payload) > MAX_PAYLOAD:
         return f"the application's description is {len(description.payload)} bytes long; the limit is {MAX_PAYLOAD}"
-    texts = written(
+    texts = json_size_bytes(
         description.name, description.user, description.address, description.web_ui, description.spark_line, description.driver_id
     )
     if texts > MAX_TEXTS:
@@ -126,48 +135,50 @@ def _validate(description: ApplicationDescription) -> str:
         return f"spark.cores.max must be at least 1, not {description.max_cores}"
     if description.initial_executors is not None and description.initial_executors < 0:
         return f"the initial executor limit must be at least 0, not {description.initial_executors}"
-    return _validate_profile(description.profile)
+    return _validate_resource_profile(description.profile)
 
 
-def _validate_profile(profile: ResourceProfile) -> str:
+def _validate_resource_profile(profile: ResourceProfile) -> str:
     if (profile.cores is not None and profile.cores < 1) or profile.memory_mb < 1:
         return f"an executor needs at least 1 core and 1 MiB, but {profile.cores} core(s) and {profile.memory_mb} MiB were requested"
-    return unfit(profile.resource_amounts)
+    return validate_resource_amounts(profile.resource_amounts)
 
 
-def _resource_bytes(profiles: Iterable[ResourceProfile]) -> int:
-    return sum(written(name) + 16 for profile in profiles for name in profile.resource_amounts)
+def _custom_resource_record_bytes(profiles: Iterable[ResourceProfile]) -> int:
+    return sum(json_size_bytes(name) + 16 for profile in profiles for name in profile.resource_amounts)
 
 
-def confirm(cluster: ClusterState, event: ApplicationConfirmed, now: Now) -> None:
+def handle_driver_confirmation(cluster: ClusterState, event: ApplicationConfirmed, now: Now) -> None:
     """Record that the application's driver responded to this leader, so the application can get new executors again."""
     application = cluster.applications.get(event.app_id)
     if application is None:
         gone = cluster.completed_applications.get(event.app_id)
         state, message = (gone.state, gone.message) if gone else (ApplicationState.FINISHED, "unknown to this leader")
-        cluster.effect(NotifyApplication(event.app_id, "removed", state=state, message=message))
+        cluster.queue_outgoing_message(NotifyApplication(event.app_id, "removed", state=state, message=message))
         return
-    _confirm(cluster, application, now)
+    _mark_driver_responsive(cluster, application, now)
 
 
-def _confirm(cluster: ClusterState, application: Application, now: Now) -> None:
-    was_silent, application.problem = application.silent, ""
+def _mark_driver_responsive(cluster: ClusterState, application: Application, now: Now) -> None:
+    was_silent, application.problem = application.is_driver_unresponsive, ""
     if application.state is ApplicationState.UNKNOWN:
         kept = ApplicationEvent.CONFIRMED_RUNNING if application.executors else ApplicationEvent.CONFIRMED
-        cluster.move_application(application, kept, now)
-        _update_claim(cluster, application)  # Stored by 0.3.0 or earlier: an application without a claim.
+        cluster.transition_application(application, kept, now)
+        _update_restart_capacity_claim(cluster, application)  # Stored by 0.3.0 or earlier: an application without a claim.
     if was_silent:
-        sync_demands(cluster, application)
+        sync_executor_demands(cluster, application)
 
 
-def unreachable(cluster: ClusterState, event: ApplicationUnreachable) -> None:
+def record_unreachable_driver(cluster: ClusterState, event: ApplicationUnreachable) -> None:
     """Record why the application's driver is unreachable, for `sparkd explain`. Nothing is stored."""
     application = cluster.applications.get(event.app_id)
-    why = shortened(event.why)
+    why = truncate_message(event.why)
     if application is not None and application.problem != why:
         application.problem = why
-        sync_demands(cluster, application)
-        cluster.note(f"application {application.id}", application.state, application.state, f"its driver cannot be reached: {why}")
+        sync_executor_demands(cluster, application)
+        cluster.log_transition(
+            f"application {application.id}", application.state, application.state, f"its driver cannot be reached: {why}"
+        )
 
 
 def set_spark_version(cluster: ClusterState, event: ApplicationLine) -> None:
@@ -176,51 +187,53 @@ def set_spark_version(cluster: ClusterState, event: ApplicationLine) -> None:
     if application is None or application.description.spark_line == event.line:
         return
     application.description = replace(application.description, spark_line=event.line)
-    cluster.touch("application", application.id)
-    cluster.note(f"application {application.id}", application.state, application.state, f"it uses Spark {event.line}")
+    cluster.mark_record_changed("application", application.id)
+    cluster.log_transition(f"application {application.id}", application.state, application.state, f"it uses Spark {event.line}")
     for profile_id in application.profiles:
-        cluster.remove_demand(application.id, profile_id)
-    resize(cluster, application)
-    sync_demands(cluster, application)
+        cluster.remove_executor_demand(application.id, profile_id)
+    resize_next_executors(cluster, application)
+    sync_executor_demands(cluster, application)
 
 
-def unconfirmed(cluster: ClusterState, now: Now) -> None:
+def finish_unconfirmed_applications(cluster: ClusterState, now: Now) -> None:
     """Finish the applications whose drivers did not respond to a new leader in time (Master.completeRecovery)."""
     for application in [known for known in cluster.applications.values() if known.state is ApplicationState.UNKNOWN]:
         detail = f" ({application.problem})" if application.problem and cluster.policy.separate_users else ""
-        _finish(cluster, application, ApplicationEvent.UNCONFIRMED, now, f"its driver did not respond to the new leader in time{detail}")
+        _finish_application(
+            cluster, application, ApplicationEvent.UNCONFIRMED, now, f"its driver did not respond to the new leader in time{detail}"
+        )
 
 
 def unregister(cluster: ClusterState, event: UnregisterApplication, now: Now) -> None:
     """Finish an application. An unknown id is ignored, because that application has already finished."""
     application = cluster.applications.get(event.app_id)
     if application is not None:
-        _finish(cluster, application, ENDS.get(event.state, ApplicationEvent.FINISHED), now, event.why)
+        _finish_application(cluster, application, ENDS.get(event.state, ApplicationEvent.FINISHED), now, event.why)
 
 
-def _finish(cluster: ClusterState, application: Application, event: ApplicationEvent, now: Now, why: str) -> None:
+def _finish_application(cluster: ClusterState, application: Application, event: ApplicationEvent, now: Now, why: str) -> None:
     is_confirmed = application.state is not ApplicationState.UNKNOWN
-    cluster.move_application(application, event, now, why or event)
+    cluster.transition_application(application, event, now, why or event)
     application.message, application.ended_cores = why, application.cores_granted
     if event is ApplicationEvent.FINISHED:
         backoff.on_application_finished(cluster, application)
     for profile_id in application.profiles:
-        cluster.remove_demand(application.id, profile_id)
-    cluster.expect_exits(application.id, application.executors.values(), now)
+        cluster.remove_executor_demand(application.id, profile_id)
+    cluster.start_waiting_for_exits(application.id, application.executors.values(), now)
     for executor in list(application.executors.values()):
-        kill_executor(cluster, application, executor, now, executor_failures.finish_reason(application.id))
+        kill_executor(cluster, application, executor, now, executor_failures.application_finished_message(application.id))
     cluster.complete_application(application, now)
-    _activate_claim(cluster, application)
+    _hold_capacity_for_restart(cluster, application)
     cluster.counters[f"applications_{application.state.lower()}"] += 1
     for worker in cluster.workers.values():
         if worker.connected:
-            cluster.effect(ForgetApplication(worker.id, application.id))
+            cluster.queue_outgoing_message(ForgetApplication(worker.id, application.id))
         elif len(worker.missed) < MISSED:
             worker.missed.append(application.id)
     # A new driver may listen at an unconfirmed application's address, and would exit on this notification. If the old driver responds
-    # later, `confirm` notifies that driver.
+    # later, `handle_driver_confirmation` notifies that driver.
     if is_confirmed and application.state is not ApplicationState.FINISHED:
-        cluster.effect(NotifyApplication(application.id, "removed", state=application.state, message=why))
+        cluster.queue_outgoing_message(NotifyApplication(application.id, "removed", state=application.state, message=why))
 
 
 def request_executors(cluster: ClusterState, event: RequestExecutors) -> None:
@@ -235,17 +248,17 @@ def request_executors(cluster: ClusterState, event: RequestExecutors) -> None:
         why = f"resource profiles {', '.join(missing[:20])} are unknown" if missing else ""
         if len(known) > MAX_PROFILES:
             why = f"an application may have up to {MAX_PROFILES} resource profiles"
-        if _resource_bytes(known.values()) > MAX_RESOURCES:
+        if _custom_resource_record_bytes(known.values()) > MAX_RESOURCES:
             why = f"the custom resources of the application's profiles take more than {MAX_RESOURCES} bytes"
-        why = why or next((unfit for profile in profiles.values() if (unfit := _validate_profile(profile))), "")
+        why = why or next((unfit for profile in profiles.values() if (unfit := _validate_resource_profile(profile))), "")
     if why or application is None:
-        cluster.effect(Answer(event.token, False, why, event.app_id))
+        cluster.queue_outgoing_message(Answer(event.token, False, why, event.app_id))
         return
     application.profiles = profiles | application.profiles  # Profiles are immutable, so an existing profile takes precedence.
     application.targets = application.targets | {profile_id: max(0, total) for profile_id, total in event.targets}
-    cluster.touch("application", application.id)
-    cluster.effect(Answer(event.token, True, "", application.id))
-    sync_demands(cluster, application)
+    cluster.mark_record_changed("application", application.id)
+    cluster.queue_outgoing_message(Answer(event.token, True, "", application.id))
+    sync_executor_demands(cluster, application)
 
 
 def kill_executors(cluster: ClusterState, event: KillExecutors, now: Now) -> None:
@@ -256,90 +269,94 @@ def kill_executors(cluster: ClusterState, event: KillExecutors, now: Now) -> Non
     """
     application = cluster.applications.get(event.app_id)
     if application is None:
-        cluster.effect(Answer(event.token, False, f"application {event.app_id} is unknown or has finished", event.app_id))
+        cluster.queue_outgoing_message(Answer(event.token, False, f"application {event.app_id} is unknown or has finished", event.app_id))
         return
     released = [application.executors[number] for number in dict.fromkeys(event.executor_ids) if number in application.executors]
-    until_s = cluster.expect_exits(application.id, released, now)
+    until_s = cluster.start_waiting_for_exits(application.id, released, now)
     for executor in released:
         kill_executor(cluster, application, executor, now, "released by its application")
-    _update_claim(cluster, application, shrink=True)
-    cluster.effect(Answer(event.token, True, "", application.id))
-    sync_demands(cluster, application)
+    _update_restart_capacity_claim(cluster, application, shrink=True)
+    cluster.queue_outgoing_message(Answer(event.token, True, "", application.id))
+    sync_executor_demands(cluster, application)
     for profile_id in application.profiles if until_s > now.boot_s else ():
         if (application.id, profile_id) in cluster.demands:
-            cluster.park(application, profile_id, demand(cluster, application, profile_id).shape, until_s)
+            cluster.postpone_executor_demand(
+                application, profile_id, remaining_executor_demand(cluster, application, profile_id).min_executor_requirements, until_s
+            )
 
 
 def kill_executor(cluster: ClusterState, application: Application, executor: Executor, now: Now, why: str) -> None:
     """Remove an executor from its application and kill it. Its resources stay in use until the worker reports the exit."""
-    _end(cluster, application, executor, ExecutorEvent.KILLED, now, None, why)
+    _record_executor_end(cluster, application, executor, ExecutorEvent.KILLED, now, None, why)
     worker = cluster.workers.get(executor.worker_id)
     if worker is not None:
-        attempts.await_executor(cluster, application, worker, executor.ref)
+        attempts.require_executor_exit_first(cluster, application, worker, executor.process_ref)
         if worker.connected:
-            cluster.effect(EndProcess(executor.worker_id, executor.ref, why))
+            cluster.queue_outgoing_message(EndProcess(executor.worker_id, executor.process_ref, why))
 
 
-def executor_at(cluster: ClusterState, ref: ProcessRef, worker: Worker) -> Executor | None:
+def find_executor_on_worker(cluster: ClusterState, ref: ProcessRef, worker: Worker) -> Executor | None:
     """Return the executor that `ref` identifies, if it belongs to an active application and runs on this worker."""
     application = cluster.applications.get(ref.owner)
     executor = application.executors.get(ref.number) if application is not None else None
     return executor if executor is not None and executor.worker_id == worker.id else None
 
 
-def report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
+def apply_executor_report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
     """Apply a worker's report of an executor's state. Return False if the executor is obsolete and the worker must kill it.
 
     The reported state must be a key of REPORTS.
     """
-    executor = executor_at(cluster, process.ref, worker)
+    executor = find_executor_on_worker(cluster, process.ref, worker)
     if executor is None:
         if not stale_restore.executor_postdates_snapshot(cluster, process, now):
-            attempts.await_executor(cluster, cluster.find_application(process.ref.owner), worker, process.ref)
+            attempts.require_executor_exit_first(cluster, cluster.find_application(process.ref.owner), worker, process.ref)
             return False
         if process.ref.owner not in cluster.applications:
             return True
         if process.state not in ("LAUNCHING", "RUNNING"):
             return False
         executor = stale_restore.adopt_executor(cluster, worker, process, now)
-        sync_demands(cluster, cluster.applications[executor.app_id])
+        sync_executor_demands(cluster, cluster.applications[executor.app_id])
     if process.resources and not executor.resources:  # Stored by 0.1.0 or earlier: a record without resources.
         executor.resources = process.resources
-        cluster.touch("executor", f"{executor.app_id}.{executor.id}")
+        cluster.mark_record_changed("executor", f"{executor.app_id}.{executor.id}")
     event = REPORTS[process.state]
     if event is ExecutorEvent.RUNNING:
-        _report_running(cluster, executor, worker, process, now)
+        _handle_executor_running(cluster, executor, worker, process, now)
     elif event is not None:
-        _report_exit(cluster, executor, worker, process, event, now)
+        _handle_executor_exit(cluster, executor, worker, process, event, now)
     return True
 
 
-def _report_running(cluster: ClusterState, executor: Executor, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _handle_executor_running(cluster: ClusterState, executor: Executor, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Record that an executor is running, and notify its application after the first such report."""
     was_launching = executor.state is ExecutorState.LAUNCHING
     executor.started_ms = process.started_ms or executor.started_ms or now.wall_ms
-    cluster.move_executor(executor, ExecutorEvent.RUNNING, now)
-    backoff.runs(cluster, worker, executor.ref, now)
+    cluster.transition_executor(executor, ExecutorEvent.RUNNING, now)
+    backoff.start_trial_timer(cluster, worker, executor.process_ref, now)
     if was_launching:
-        cluster.effect(NotifyApplication(executor.app_id, "executor_updated", executor.id, worker.id, state=executor.state))
+        cluster.queue_outgoing_message(NotifyApplication(executor.app_id, "executor_updated", executor.id, worker.id, state=executor.state))
 
 
-def _report_exit(cluster: ClusterState, executor: Executor, worker: Worker, process: ProcessReport, event: ExecutorEvent, now: Now) -> None:
+def _handle_executor_exit(
+    cluster: ClusterState, executor: Executor, worker: Worker, process: ProcessReport, event: ExecutorEvent, now: Now
+) -> None:
     """Remove an executor that has ended, notify its application, and count a failure against the worker or the application."""
     application = cluster.applications[executor.app_id]
-    failed = process.exit_code != 0 and not application.silent
+    failed = process.exit_code != 0 and not application.is_driver_unresponsive
     caused_by_worker = executor.state is ExecutorState.DECOMMISSIONED or event is ExecutorEvent.LOST or worker.info.ailment != ""
     unstarted = event is ExecutorEvent.LOST and executor.state is ExecutorState.LAUNCHING
-    worked = is_stable(executor, now) or process.exit_code == 0
+    worked = is_executor_stable(executor, now) or process.exit_code == 0
     if unstarted:
-        _avoid_worker(cluster, application, executor, worker, process.message or "it could not start an executor", now)
+        _exclude_worker_after_failure(cluster, application, executor, worker, process.message or "it could not start an executor", now)
     elif worked:
-        backoff.worked(cluster, worker, executor.ref)
+        backoff.record_successful_run(cluster, worker, executor.process_ref)
     if unstarted or (failed and event is not ExecutorEvent.KILLED):
         cluster.counters["executor_failures"] += 1
-    executor_failures.record_exit(cluster, executor, worker, process)
-    _end(cluster, application, executor, event, now, process.exit_code, process.message)
-    cluster.effect(
+    executor_failures.record_exit_cause(cluster, executor, worker, process)
+    _record_executor_end(cluster, application, executor, event, now, process.exit_code, process.message)
+    cluster.queue_outgoing_message(
         NotifyApplication(
             application.id,
             "executor_updated",
@@ -354,18 +371,20 @@ def _report_exit(cluster: ClusterState, executor: Executor, worker: Worker, proc
     if failed and not caused_by_worker:
         if not worked:
             backoff.record_startup_failure(cluster, application, executor, now, process.message, own_fault=bool(process.over_limit))
-        _count_failure(cluster, application, executor.profile_id, now)
-    sync_demands(cluster, application)
+        _count_executor_failure(cluster, application, executor.profile_id, now)
+    sync_executor_demands(cluster, application)
 
 
-def _avoid_worker(cluster: ClusterState, application: Application, executor: Executor, worker: Worker, why: str, now: Now) -> None:
+def _exclude_worker_after_failure(
+    cluster: ClusterState, application: Application, executor: Executor, worker: Worker, why: str, now: Now
+) -> None:
     """Keep new executors away from a worker that could not start an executor."""
     backoff.exclude_worker(cluster, worker, why, now, user=application.description.owner)
     if cluster.policy.separate_users:  # The worker may not be excluded, so the application must avoid it.
         backoff.record_startup_failure(cluster, application, executor, now, why, own_fault=True)
 
 
-def _count_failure(cluster: ClusterState, application: Application, profile_id: int, now: Now) -> None:
+def _count_executor_failure(cluster: ClusterState, application: Application, profile_id: int, now: Now) -> None:
     """Count an executor failure, and fail the application if its executors keep failing.
 
     The application fails after spark.deploy.maxExecutorRetries consecutive failures, provided that none of its executors is running. If
@@ -377,38 +396,38 @@ def _count_failure(cluster: ClusterState, application: Application, profile_id: 
     The caller does not count failures that the worker caused: the worker was decommissioned, lost the executor, or cannot start processes.
     It also does not count failures while the driver is unresponsive, because no replacement executors are launched then.
     """
-    if any(one.profile_id == profile_id and is_stable(one, now) for one in application.executors.values()):
+    if any(one.profile_id == profile_id and is_executor_stable(one, now) for one in application.executors.values()):
         application.failures = 0
     application.failures += 1
-    cluster.touch("application", application.id)
+    cluster.mark_record_changed("application", application.id)
     maximum = cluster.policy.max_executor_retries
     if maximum < 0 or application.failures < maximum:
         return
     if any(executor.state is ExecutorState.RUNNING for executor in application.executors.values()):
         return
-    if not backoff.is_own_fault(cluster, application):
+    if not backoff.is_application_at_fault(cluster, application):
         return
     last = application.ended_executors[-1]
     last_failure = f"; last failure, on {last.worker_id}: {last.message}" if last.message else ""
     why = f"{application.failures} consecutive executors failed and none is running{last_failure}"
-    _finish(cluster, application, ApplicationEvent.FAILED, now, why)
+    _finish_application(cluster, application, ApplicationEvent.FAILED, now, why)
 
 
-def _end(
+def _record_executor_end(
     cluster: ClusterState, application: Application, executor: Executor, event: ExecutorEvent, now: Now, exit_code: int | None, message: str
 ) -> None:
-    application.detach(executor)
-    if is_stable(executor, now):
+    application.remove_executor(executor)
+    if is_executor_stable(executor, now):
         application.failures = 0
         application.holds.pop((executor.worker_id, executor.profile_id), None)
-    cluster.move_executor(executor, event, now, message)
+    cluster.transition_executor(executor, event, now, message)
     ended = EndedExecutor(executor.id, executor.worker_id, executor.state, now.wall_ms, executor.cores, exit_code, message)
     application.ended_executors = (*application.ended_executors[-(ENDED_EXECUTORS - 1) :], ended)
-    cluster.touch("application", application.id)
+    cluster.mark_record_changed("application", application.id)
     cluster.counters[f"executors_{executor.state.lower()}"] += 1
 
 
-def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], now: Now, again: bool) -> None:
+def reconcile_worker_executors(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], now: Now, again: bool) -> None:
     """Handle executors that are assigned to a worker but are missing from the process list in the worker's registration.
 
     A missing executor is marked as lost, unless it is still LAUNCHING. In that case:
@@ -420,48 +439,48 @@ def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], 
     """
     touched: dict[str, Application] = {}
     for ref in [ref for ref in worker.occupied if ref.kind == "executor" and ref not in reported]:
-        executor = executor_at(cluster, ref, worker)
+        executor = find_executor_on_worker(cluster, ref, worker)
         if executor is None:
             continue
-        if executor.state is ExecutorState.LAUNCHING and not worker.journals and again:
+        if executor.state is ExecutorState.LAUNCHING and not worker.keeps_process_journal and again:
             continue
-        if executor.state is ExecutorState.LAUNCHING and worker.journals:
-            cluster.effect(_launch_effect(cluster.applications[executor.app_id], executor))
+        if executor.state is ExecutorState.LAUNCHING and worker.keeps_process_journal:
+            cluster.queue_outgoing_message(_build_launch_command(cluster.applications[executor.app_id], executor))
             continue
-        worker.release(ref)
+        worker.release_process_resources(ref)
         touched[executor.app_id] = application = cluster.applications[executor.app_id]
-        lose_executor(cluster, application, executor, now, f"worker {worker.id} no longer reports it")
+        mark_executor_lost(cluster, application, executor, now, f"worker {worker.id} no longer reports it")
     for application in touched.values():
-        sync_demands(cluster, application)
+        sync_executor_demands(cluster, application)
 
 
-def withhold(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now, why: str) -> None:
+def revert_unsent_launch(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now, why: str) -> None:
     """Mark an executor whose launch command was not sent as lost."""
-    if (executor := executor_at(cluster, ref, worker)) is not None:
+    if (executor := find_executor_on_worker(cluster, ref, worker)) is not None:
         application = cluster.applications[executor.app_id]
-        lose_executor(cluster, application, executor, now, why)
-        sync_demands(cluster, application)
+        mark_executor_lost(cluster, application, executor, now, why)
+        sync_executor_demands(cluster, application)
 
 
-def host_of(cluster: ClusterState, executor: Executor) -> str:
+def executor_host(cluster: ClusterState, executor: Executor) -> str:
     """Return the host of the executor's worker, or "" if the worker is unknown."""
     worker = cluster.workers.get(executor.worker_id)
     return worker.info.host if worker is not None else ""
 
 
-def lose_worker(cluster: ClusterState, worker: Worker, now: Now, cause: str) -> None:
+def mark_worker_executors_lost(cluster: ClusterState, worker: Worker, now: Now, cause: str) -> None:
     """Mark all executors on a worker as lost, and queue their applications for replacements."""
     touched: dict[str, Application] = {}
     for ref in worker.occupied:
-        executor = executor_at(cluster, ref, worker) if ref.kind == "executor" else None
+        executor = find_executor_on_worker(cluster, ref, worker) if ref.kind == "executor" else None
         if executor is not None:
             touched[executor.app_id] = application = cluster.applications[executor.app_id]
-            lose_executor(cluster, application, executor, now, cause)
+            mark_executor_lost(cluster, application, executor, now, cause)
     for application in touched.values():
-        sync_demands(cluster, application)
+        sync_executor_demands(cluster, application)
 
 
-def check_orphans(cluster: ClusterState, now: Now) -> None:
+def mark_orphan_executors_lost(cluster: ClusterState, now: Now) -> None:
     """Mark executors as lost if their worker is DEAD or no longer listed.
 
     The previous leader may have failed while it was storing the loss of a worker. With many executors, that takes several transactions,
@@ -471,17 +490,17 @@ def check_orphans(cluster: ClusterState, now: Now) -> None:
     for application in cluster.applications.values():
         orphans = [one for one in application.executors.values() if one.worker_id in gone or one.worker_id not in cluster.workers]
         for executor in orphans:
-            lose_executor(cluster, application, executor, now, f"worker {executor.worker_id} is dead or unknown to this leader")
+            mark_executor_lost(cluster, application, executor, now, f"worker {executor.worker_id} is dead or unknown to this leader")
         if orphans:
-            sync_demands(cluster, application)
+            sync_executor_demands(cluster, application)
 
 
-def lose_executor(
+def mark_executor_lost(
     cluster: ClusterState, application: Application, executor: Executor, now: Now, cause: str, keep_host_data: bool = False
 ) -> None:
     """Mark an executor as lost. Unless `keep_host_data` is true, its driver also discards the other shuffle data on that host."""
-    _end(cluster, application, executor, ExecutorEvent.LOST, now, None, cause)
-    cluster.effect(
+    _record_executor_end(cluster, application, executor, ExecutorEvent.LOST, now, None, cause)
+    cluster.queue_outgoing_message(
         NotifyApplication(
             application.id,
             "executor_updated",
@@ -489,7 +508,7 @@ def lose_executor(
             executor.worker_id,
             state="LOST",
             message=cause,
-            host="" if keep_host_data else host_of(cluster, executor),
+            host="" if keep_host_data else executor_host(cluster, executor),
         )
     )
 
@@ -497,96 +516,105 @@ def lose_executor(
 # --- scheduling
 
 
-def demand(cluster: ClusterState, application: Application, profile_id: int) -> Demand:
+def remaining_executor_demand(cluster: ClusterState, application: Application, profile_id: int) -> Demand:
     """Return the cores and executors that a resource profile still needs."""
     maximum = application.description.max_cores
-    cores = limit(maximum if maximum is not None else cluster.policy.default_cores) - application.cores_granted
-    executors = limit(application.targets.get(profile_id, 0)) - application.counts.get(profile_id, 0)
-    profile = application.current_profile(profile_id)
-    needs = needs_of(profile.resource_amounts)
+    cores = limit_or_unlimited(maximum if maximum is not None else cluster.policy.default_cores) - application.cores_granted
+    executors = limit_or_unlimited(application.targets.get(profile_id, 0)) - application.counts.get(profile_id, 0)
+    profile = application.effective_resource_profile(profile_id)
+    needs = to_hashable_amounts(profile.resource_amounts)
     return Demand(cores, executors, profile.cores, profile.memory_mb, application.description.spark_line, needs)
 
 
-def resize(cluster: ClusterState, application: Application) -> bool:
-    """Adapt an application's next computed executors to its queue and to the workers. Call `sync_demands` if the result is true."""
+def resize_next_executors(cluster: ClusterState, application: Application) -> bool:
+    """Adapt an application's next computed executors to its queue and to the workers. Call `sync_executor_demands` if the result is true."""
     profile = application.description.profile
     if profile.computed is None:
         return False
-    executor = cluster.ledger.fit(cluster.job_of_application(application, profile.id)).shrunk
-    shrunk = computed_executors.resized(profile, executor) if executor else None
+    executor = cluster.ledger.evaluate_job_fit(cluster.job_of_application(application, profile.id)).shrunk
+    shrunk = computed_executors.resize_resource_profile(profile, executor) if executor else None
     if shrunk == application.shrunk:
         return False
     application.shrunk = shrunk
-    cluster.remove_demand(application.id, profile.id)
-    size = computed_executors.size_of(executor or profile.computed)
-    cluster.note(f"application {application.id}", application.state, application.state, f"its new executors have {size}")
+    cluster.remove_executor_demand(application.id, profile.id)
+    size = computed_executors.scheduled_executor_size(executor or profile.computed)
+    cluster.log_transition(f"application {application.id}", application.state, application.state, f"its new executors have {size}")
     return True
 
 
-def sync_demands(cluster: ClusterState, application: Application) -> None:
+def sync_executor_demands(cluster: ClusterState, application: Application) -> None:
     """Update the scheduling queue, the reservations and the queue's usage after an application's executors or limits have changed.
 
     An application whose driver is unresponsive is not queued.
     """
-    cluster.ledger.sync_application(application)
+    cluster.ledger.charge_executors_to_queue(application)
     if application.id not in cluster.applications:
         return
     driver = cluster.drivers.get(application.description.driver_id)
     lacking = not application.executors
     for profile_id in application.profiles:
-        wanted = demand(cluster, application, profile_id)
-        lacking |= wanted.open
-        if wanted.open and not application.silent:
-            cluster.queue_demand(application, profile_id, wanted.shape)
+        wanted = remaining_executor_demand(cluster, application, profile_id)
+        lacking |= wanted.needs_more_executors
+        if wanted.needs_more_executors and not application.is_driver_unresponsive:
+            cluster.queue_executor_demand(application, profile_id, wanted.min_executor_requirements)
             if cluster.reservations:
-                _sync_reservations(cluster, application, profile_id, wanted)
+                _sync_executor_reservations(cluster, application, profile_id, wanted)
         else:
-            cluster.remove_demand(application.id, profile_id)
-    if driver is not None and not driver.state.queued:
+            cluster.remove_executor_demand(application.id, profile_id)
+    if driver is not None and not driver.state.is_queued:
         driver.has_executors = bool(application.executors)
-        cluster.set_lacking(driver, lacking)
-        if application.silent:
-            _activate_claim(cluster, application)
+        cluster.set_driver_lacks_executors(driver, lacking)
+        if application.is_driver_unresponsive:
+            _hold_capacity_for_restart(cluster, application)
 
 
-def _update_claim(cluster: ClusterState, application: Application, shrink: bool = False) -> None:
+def _update_restart_capacity_claim(cluster: ClusterState, application: Application, shrink: bool = False) -> None:
     """Record the cores that an application's driver gets back after a restart. Lost executors do not reduce the claim."""
     description, driver = application.description, cluster.drivers.get(application.description.driver_id)
-    if driver is not None and (driver.description.supervise or driver.description.serial):
+    if driver is not None and (driver.description.supervise or driver.description.forbids_overlapping_attempts):
         rank, cores = (driver.claim.rank, 0 if shrink else driver.claim.cores) if driver.claim else (application.number, 0)
-        cores = min(max(cores, application.cores_granted), limit(description.max_cores))
+        cores = min(max(cores, application.cores_granted), limit_or_unlimited(description.max_cores))
         if (claim := Claim(rank, cores, application.shrunk or description.profile, description.spark_line)) != driver.claim:
             driver.claim = claim
-            cluster.touch("driver", driver.id)
+            cluster.mark_record_changed("driver", driver.id)
 
 
-def _activate_claim(cluster: ClusterState, application: Application) -> None:
+def _hold_capacity_for_restart(cluster: ClusterState, application: Application) -> None:
     """Keep the capacity of a finished or unresponsive application, if its driver may be restarted or replaced (see restarts.py)."""
     driver = cluster.drivers.get(application.description.driver_id)
     if driver is None or driver.claim is None or application.cores_granted >= driver.claim.cores:
         return
-    if driver.description.supervise or len(cluster.holders(driver)) > 1:
+    if driver.description.supervise or len(cluster.exclusive_name_holders(driver)) > 1:
         cluster.restarting[driver.id] = None
 
 
-def _sync_reservations(cluster: ClusterState, application: Application, profile_id: int, wanted: Demand) -> None:
+def _sync_executor_reservations(cluster: ClusterState, application: Application, profile_id: int, wanted: Demand) -> None:
     """Take over the driver's reservation for the first executor, and release the newest reservations that exceed the demand."""
-    request, driver_id = request_of(wanted.shape, cluster.ledger.queue_of(application)), application.description.driver_id
+    request, driver_id = (
+        build_resource_request(wanted.min_executor_requirements, cluster.ledger.effective_queue_name(application)),
+        application.description.driver_id,
+    )
     for one in (
-        cluster.reservations.of(driver_id, "first executor") if OR not in wanted.line and driver_id not in cluster.driver_queue else ()
+        cluster.reservations.list_for_owner(driver_id, "first executor")
+        if OR not in wanted.line and driver_id not in cluster.driver_queue
+        else ()
     ):
-        cluster.release(one)
+        cluster.release_reservations(one)
         # The program may have chosen a larger executor than its submission.
-        tier = one.tier if one.request.size.covers(request.size) and one.request.needs == request.needs else Tier.BORROWING
-        cluster.reserve(replace(one, owner=application.id, request=request, tier=tier, profile_id=profile_id))
-    for one in cluster.reservations.of(application.id):
+        tier = (
+            one.tier
+            if one.request.cores_and_memory.can_fit_size(request.cores_and_memory) and one.request.needs == request.needs
+            else Tier.BORROWING
+        )
+        cluster.add_reservation(replace(one, owner=application.id, request=request, tier=tier, profile_id=profile_id))
+    for one in cluster.reservations.list_for_owner(application.id):
         if one.profile_id == profile_id:
-            if not wanted.open:
-                cluster.release(one)
-            wanted = wanted.without(one.request.cores)
+            if not wanted.needs_more_executors:
+                cluster.release_reservations(one)
+            wanted = wanted.subtract_one_executor(one.request.cores)
 
 
-def serve(
+def schedule_executors(
     cluster: ClusterState, application: Application, profile_id: int, shape: Shape, now: Now, budget: Callable[[Size], Size] | None = None
 ) -> int:
     """Launch executors for one resource profile until it has enough, the workers are full, or MAX_LAUNCHES is reached.
@@ -595,80 +623,94 @@ def serve(
 
     Return the cost in units of the scheduling pass's work budget: one per launch, and one per 100 workers examined.
     """
-    fitting = [cluster.workers[cluster.capacity.id_at(slot)] for slot in cluster.capacity.fitting(shape)]
+    fitting = [cluster.workers[cluster.capacity.worker_id_at_index(slot)] for slot in cluster.capacity.fitting_worker_indexes(shape)]
     backed_off = {
-        worker.id: until for worker in fitting if (until := backoff.avoids_until(application, profile_id, worker.id, now)) is not None
+        worker.id: until
+        for worker in fitting
+        if (until := backoff.worker_avoidance_deadline_s(application, profile_id, worker.id, now)) is not None
     }
-    usable = order_workers(cluster.policy, (worker for worker in fitting if worker.id not in backed_off))
+    usable = sort_workers_by_policy(cluster.policy, (worker for worker in fitting if worker.id not in backed_off))
     if not usable:
         if backed_off:
-            cluster.park(application, profile_id, shape, min(backed_off.values()))
+            cluster.postpone_executor_demand(application, profile_id, shape, min(backed_off.values()))
         return 1
-    wanted = demand(cluster, application, profile_id)
+    wanted = remaining_executor_demand(cluster, application, profile_id)
     # A worker that was excluded after failed starts (`worker.aside`) gets only one executor, to test whether it has recovered.
-    free = [shape[:2] if worker.aside and wanted.cores_per_executor else cluster.capacity.free(worker.id) for worker in usable]
-    amounts = [cluster.capacity.amounts(worker.id) for worker in usable] if wanted.needs else ()
+    free = [
+        shape[:2] if worker.aside and wanted.cores_per_executor else cluster.capacity.free_cores_and_memory(worker.id) for worker in usable
+    ]
+    amounts = [cluster.capacity.free_custom_resources(worker.id) for worker in usable] if wanted.needs else ()
     some = wanted if wanted.cores_per_executor is None else replace(wanted, executors_left=min(wanted.executors_left, MAX_LAUNCHES))
     if budget is not None:
         most = budget(Size(*map(sum, zip(*free, strict=True))))
         count = min(some.executors_left, most.memory_mb // wanted.memory_mb)
-        cores = memory_limits.affordable_cores(application.profiles[profile_id], most.cores, most.memory_mb, min(count, len(usable)))
+        cores = memory_limits.max_cores_within_memory(application.profiles[profile_id], most.cores, most.memory_mb, min(count, len(usable)))
         some = Demand(min(some.cores_left, cores), count, some.cores_per_executor, some.memory_mb, some.line, some.needs)
-    planned = zip(usable, plan_executors(some, free, cluster.policy.spread_out_apps, amounts), strict=True)
-    executors = [(worker, share) for worker, cores in planned for share in split_executors(wanted, cores)]
+    planned = zip(usable, plan_cores_per_worker(some, free, cluster.policy.spread_out_apps, amounts), strict=True)
+    executors = [(worker, share) for worker, cores in planned for share in split_cores_into_executors(wanted, cores)]
     application.granted_s = now.boot_s
     # A pending reservation was only meant for the next executor.
-    cluster.release(
-        *(one for one in cluster.reservations.of(application.id) if one.profile_id == profile_id and one.tier is not Tier.SECURED)
+    cluster.release_reservations(
+        *(
+            one
+            for one in cluster.reservations.list_for_owner(application.id)
+            if one.profile_id == profile_id and one.tier is not Tier.SECURED
+        )
     )
-    return launch(cluster, application, profile_id, executors, now) + len(fitting) // 100
+    return launch_executors(cluster, application, profile_id, executors, now) + len(fitting) // 100
 
 
-def launch(cluster: ClusterState, application: Application, profile_id: int, executors: list[tuple[Worker, int]], now: Now) -> int:
+def launch_executors(
+    cluster: ClusterState, application: Application, profile_id: int, executors: list[tuple[Worker, int]], now: Now
+) -> int:
     """Launch executors, each given by its worker and its cores. Return the cost in units of the scheduling pass's work budget."""
-    profile = application.current_profile(profile_id)
+    profile = application.effective_resource_profile(profile_id)
     for worker, offered in executors:
-        cores = memory_limits.affordable_cores(profile, offered, cluster.capacity.free(worker.id)[1])
-        _launch(cluster, application, worker, profile_id, cores, memory_limits.executor_mb(profile, cores), now)
+        cores = memory_limits.max_cores_within_memory(profile, offered, cluster.capacity.free_cores_and_memory(worker.id)[1])
+        _launch_executor(cluster, application, worker, profile_id, cores, memory_limits.executor_memory_mb(profile, cores), now)
     for worker in dict.fromkeys(worker for worker, _ in executors):
-        cluster.sync_capacity(worker)
-    cluster.move_application(application, ApplicationEvent.GRANTED, now)
-    _update_claim(cluster, application)
-    cluster.touch("application", application.id)
-    sync_demands(cluster, application)
+        cluster.update_worker_free_capacity(worker)
+    cluster.transition_application(application, ApplicationEvent.GRANTED, now)
+    _update_restart_capacity_claim(cluster, application)
+    cluster.mark_record_changed("application", application.id)
+    sync_executor_demands(cluster, application)
     return 1 + len(executors)
 
 
-def _launch(cluster: ClusterState, application: Application, worker: Worker, profile_id: int, cores: int, memory_mb: int, now: Now) -> None:
+def _launch_executor(
+    cluster: ClusterState, application: Application, worker: Worker, profile_id: int, cores: int, memory_mb: int, now: Now
+) -> None:
     executor = Executor(application.id, application.next_executor, worker.id, profile_id, cores, memory_mb, launched_ms=now.wall_ms)
-    executor.resources = worker.pick(application.profiles[profile_id].resource_amounts)
+    executor.resources = worker.choose_resource_addresses(application.profiles[profile_id].resource_amounts)
     if application.shrunk is not None and application.shrunk.id == profile_id:
         executor.heap_mb = application.shrunk.heap_mb
     application.next_executor += 1
-    application.attach(executor)
-    worker.occupy(executor.ref, cores, memory_mb, executor.resources)
-    backoff.launched(cluster, worker, executor.ref)
-    cluster.touch("executor", f"{application.id}.{executor.id}")
-    cluster.note(
-        f"executor {executor.ref}",
+    application.add_executor(executor)
+    worker.allocate_process_resources(executor.process_ref, cores, memory_mb, executor.resources)
+    backoff.record_trial_launch(cluster, worker, executor.process_ref)
+    cluster.mark_record_changed("executor", f"{application.id}.{executor.id}")
+    cluster.log_transition(
+        f"executor {executor.process_ref}",
         "-",
         executor.state,
-        f"assigned to {worker.id}: {cores} cores, {memory_mb} MiB{_resources_suffix(executor)}",
+        f"assigned to {worker.id}: {cores} cores, {memory_mb} MiB{_format_resources_suffix(executor)}",
     )
     cluster.counters["launched_executors"] += 1
-    cluster.effect(_launch_effect(application, executor))
-    cluster.effect(NotifyApplication(application.id, "executor_added", executor.id, worker.id, cores, memory_mb, host=worker.address))
+    cluster.queue_outgoing_message(_build_launch_command(application, executor))
+    cluster.queue_outgoing_message(
+        NotifyApplication(application.id, "executor_added", executor.id, worker.id, cores, memory_mb, host=worker.host_and_port)
+    )
 
 
-def _resources_suffix(executor: Executor) -> str:
-    return f", {named(executor.resources)}" if executor.resources else ""
+def _format_resources_suffix(executor: Executor) -> str:
+    return f", {format_resource_addresses(executor.resources)}" if executor.resources else ""
 
 
-def _launch_effect(application: Application, executor: Executor) -> LaunchExecutor:
+def _build_launch_command(application: Application, executor: Executor) -> LaunchExecutor:
     profile = application.profiles.get(executor.profile_id)
     return LaunchExecutor(
         executor.worker_id,
-        executor.ref,
+        executor.process_ref,
         executor.profile_id,
         executor.cores,
         executor.memory_mb,

@@ -15,8 +15,8 @@ from __future__ import annotations
 
 from .effects import NotifyExclusion
 from .entities import Application, Exclusion, Executor, Hold, Worker
-from .ownership import runs_as
-from .resources import counted, covers, needs_of
+from .ownership import run_as_user_name
+from .resources import count_addresses, has_enough_resources, to_hashable_amounts
 from .state import FIRST_EXCLUSION_S, ClusterState
 from .states import ExecutorState, WorkerState
 from .values import Now, ProcessRef, ResourceProfile
@@ -29,7 +29,7 @@ EXCLUSION_MAX_S = 300.0
 #: Maximum exclusion, in seconds, when only one application has failed on the worker. Other applications may still be able to use it.
 EXCLUSION_SINGLE_APP_MAX_S = 30.0
 #: A worker is excluded from scheduling after this many executors have failed at startup on it. A failure counts only if the same
-#: application runs successfully on other workers. A worker that has a long-running executor (see `is_stable`) is not excluded.
+#: application runs successfully on other workers. A worker that has a long-running executor (see `is_executor_stable`) is not excluded.
 EXCLUSION_THRESHOLD = 3
 #: How long an application avoids a worker after a startup failure: initial seconds, growth factor, and maximum seconds.
 HOLD_S, GROWTH, HOLD_MAX_S = 1.0, 1.5, 60.0
@@ -41,13 +41,13 @@ FORGET_S = 600.0
 PROVEN = ("", 0)
 
 
-def is_stable(executor: Executor, now: Now) -> bool:
+def is_executor_stable(executor: Executor, now: Now) -> bool:
     """Return whether an executor is stable, that is, it has been running for at least LASTING_S."""
     runs = executor.state in (ExecutorState.RUNNING, ExecutorState.DECOMMISSIONED)
     return runs and now.wall_ms - executor.launched_ms >= LASTING_S * 1000
 
 
-def pause_s(times: int) -> float:
+def backoff_delay_s(times: int) -> float:
     """Return the back-off in seconds after `times` consecutive failures."""
     return min(HOLD_S * GROWTH ** min(times - 1, 30), HOLD_MAX_S)
 
@@ -60,7 +60,7 @@ def exclude_worker(cluster: ClusterState, worker: Worker, why: str, now: Now, ma
 
     If the worker's current exclusion period has not expired yet, only update the reason. `user` owns the failed process.
     """
-    previous, worker.failed_user = worker.failed_user, runs_as(user)
+    previous, worker.failed_user = worker.failed_user, run_as_user_name(user)
     if cluster.policy.separate_users and previous in ("", worker.failed_user):
         return
     before = worker.aside
@@ -71,23 +71,23 @@ def exclude_worker(cluster: ClusterState, worker: Worker, why: str, now: Now, ma
         return
     worker.aside = Exclusion(why, before.times + 1 if before is not None else 1)
     for_s = min(FIRST_EXCLUSION_S * 2 ** min(worker.aside.times - 1, 10), max_s)
-    cluster.deadlines.set(("worker", worker.id, 0), now.boot_s + for_s)
-    cluster.note(f"worker {worker.id}", worker.state, worker.state, f"excluded for {for_s:g} s: {why}")
-    cluster.effect(NotifyExclusion(worker.id, why))
-    cluster.sync_capacity(worker)
+    cluster.deadlines.set_deadline(("worker", worker.id, 0), now.boot_s + for_s)
+    cluster.log_transition(f"worker {worker.id}", worker.state, worker.state, f"excluded for {for_s:g} s: {why}")
+    cluster.queue_outgoing_message(NotifyExclusion(worker.id, why))
+    cluster.update_worker_free_capacity(worker)
 
 
-def end_exclusion(cluster: ClusterState, worker: Worker, why: str) -> None:
+def end_worker_exclusion(cluster: ClusterState, worker: Worker, why: str) -> None:
     """End a worker's exclusion and reset its failure counts."""
     worker.doubts.clear()
     worker.failed_user = ""
     if worker.aside is None:
         return
     worker.aside = None
-    cluster.deadlines.drop(("worker", worker.id, 0))
-    cluster.note(f"worker {worker.id}", worker.state, worker.state, f"no longer excluded: {why}")
-    cluster.effect(NotifyExclusion(worker.id, ""))
-    cluster.sync_capacity(worker)
+    cluster.deadlines.cancel_deadline(("worker", worker.id, 0))
+    cluster.log_transition(f"worker {worker.id}", worker.state, worker.state, f"no longer excluded: {why}")
+    cluster.queue_outgoing_message(NotifyExclusion(worker.id, ""))
+    cluster.update_worker_free_capacity(worker)
 
 
 def on_exclusion_deadline(cluster: ClusterState, worker_id: str) -> None:
@@ -100,32 +100,32 @@ def on_exclusion_deadline(cluster: ClusterState, worker_id: str) -> None:
     if worker is None or worker.aside is None:
         return
     if worker.aside.trial in worker.occupied:
-        end_exclusion(cluster, worker, f"{worker.aside.trial} has run on this worker for {LASTING_S:g} s")
+        end_worker_exclusion(cluster, worker, f"{worker.aside.trial} has run on this worker for {LASTING_S:g} s")
         return
     worker.aside.open = True
-    cluster.sync_capacity(worker)
+    cluster.update_worker_free_capacity(worker)
 
 
-def launched(cluster: ClusterState, worker: Worker, ref: ProcessRef) -> None:
+def record_trial_launch(cluster: ClusterState, worker: Worker, ref: ProcessRef) -> None:
     """If the worker is excluded from scheduling, record this launch as the trial process that tests whether the worker has recovered.
 
     Call this before the worker's capacity is updated.
     """
     if worker.aside is not None:
         worker.aside.trial = ref
-        cluster.deadlines.drop(("worker", worker.id, 0))
+        cluster.deadlines.cancel_deadline(("worker", worker.id, 0))
 
 
-def runs(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now) -> None:
+def start_trial_timer(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now) -> None:
     """Handle a report that the process `ref` has started.
 
     If `ref` was launched to test a worker that is excluded from scheduling, set a timer that ends the exclusion after LASTING_S seconds.
     """
     if worker.aside is not None and worker.aside.trial == ref:
-        cluster.deadlines.set(("worker", worker.id, 0), now.boot_s + LASTING_S)
+        cluster.deadlines.set_deadline(("worker", worker.id, 0), now.boot_s + LASTING_S)
 
 
-def worked(cluster: ClusterState, worker: Worker | None, ref: ProcessRef) -> None:
+def record_successful_run(cluster: ClusterState, worker: Worker | None, ref: ProcessRef) -> None:
     """Handle a report that the process `ref` ran successfully.
 
     If `ref` was launched to test a worker that is excluded from scheduling, end the exclusion.
@@ -133,7 +133,7 @@ def worked(cluster: ClusterState, worker: Worker | None, ref: ProcessRef) -> Non
     if worker is not None:
         worker.failed_user = ""
     if worker is not None and worker.aside is not None and worker.aside.trial == ref:
-        end_exclusion(cluster, worker, f"{ref} ran successfully on this worker")
+        end_worker_exclusion(cluster, worker, f"{ref} ran successfully on this worker")
 
 
 # --- applications
@@ -148,24 +148,28 @@ def record_startup_failure(
     if key in application.holds and now.boot_s < application.holds[key].until_s:
         return  # Executors that were launched together count as one failure.
     times = application.holds[key].times + 1 if key in application.holds else 1
-    application.holds[key] = Hold(times, now.boot_s + pause_s(times))
+    application.holds[key] = Hold(times, now.boot_s + backoff_delay_s(times))
     worker = cluster.workers.get(executor.worker_id)
     if worker is None or own_fault:
         return
     owner = (application.id, executor.profile_id)
     worker.doubts[owner] = worker.doubts.get(owner, 0) + 1
-    if any(is_stable(one, now) for one in _executors_at(cluster, worker)):
+    if any(is_executor_stable(one, now) for one in _executors_on_worker(cluster, worker)):
         worker.doubts.clear()
         return
     worker.doubts = {owner: count for owner, count in worker.doubts.items() if owner == PROVEN or owner[0] in cluster.applications}
-    proven = {owner: count for owner, count in worker.doubts.items() if owner == PROVEN or _works_elsewhere(cluster, owner, worker.id, now)}
+    proven = {
+        owner: count
+        for owner, count in worker.doubts.items()
+        if owner == PROVEN or _is_stable_on_other_worker(cluster, owner, worker.id, now)
+    }
     if sum(proven.values()) >= (EXCLUSION_THRESHOLD if worker.aside is None else 1):
         cause = f"executors fail at startup on this worker but run on others; last failure: {why or 'no error message'}"
         max_s = EXCLUSION_MAX_S if len(proven) > 1 else EXCLUSION_SINGLE_APP_MAX_S
         exclude_worker(cluster, worker, cause, now, max_s, application.description.owner)
 
 
-def _executors_at(cluster: ClusterState, worker: Worker) -> list[Executor]:
+def _executors_on_worker(cluster: ClusterState, worker: Worker) -> list[Executor]:
     found = []
     for ref in worker.occupied:
         application = cluster.applications.get(ref.owner) if ref.kind == "executor" else None
@@ -175,9 +179,9 @@ def _executors_at(cluster: ClusterState, worker: Worker) -> list[Executor]:
     return found
 
 
-def _works_elsewhere(cluster: ClusterState, owner: tuple[str, int], worker_id: str, now: Now) -> bool:
+def _is_stable_on_other_worker(cluster: ClusterState, owner: tuple[str, int], worker_id: str, now: Now) -> bool:
     executors = cluster.applications[owner[0]].executors.values()
-    return any(one.profile_id == owner[1] and one.worker_id != worker_id and is_stable(one, now) for one in executors)
+    return any(one.profile_id == owner[1] and one.worker_id != worker_id and is_executor_stable(one, now) for one in executors)
 
 
 def on_application_finished(cluster: ClusterState, application: Application) -> None:
@@ -196,24 +200,24 @@ def on_application_finished(cluster: ClusterState, application: Application) -> 
             worker.doubts[PROVEN] = worker.doubts.get(PROVEN, 0) + failed
 
 
-def avoids_until(application: Application, profile_id: int, worker_id: str, now: Now) -> float | None:
+def worker_avoidance_deadline_s(application: Application, profile_id: int, worker_id: str, now: Now) -> float | None:
     """Return the time (Now.boot_s) until which an application avoids a worker, or None if it does not avoid the worker."""
     hold = application.holds.get((worker_id, profile_id))
     return hold.until_s if hold is not None and hold.until_s > now.boot_s else None
 
 
-def has_failed_on(application: Application, profile_id: int, worker_id: str, now: Now) -> bool:
+def has_recently_failed_on_worker(application: Application, profile_id: int, worker_id: str, now: Now) -> bool:
     """Return whether an application's executors have recently failed at startup on a worker."""
     hold = application.holds.get((worker_id, profile_id))
     return hold is not None and now.boot_s < hold.until_s + FORGET_S
 
 
-def _is_large_enough(worker: Worker, profile: ResourceProfile) -> bool:
+def _is_worker_large_enough(worker: Worker, profile: ResourceProfile) -> bool:
     fits = (worker.info.cores >= (profile.cores or 1), worker.info.memory_mb >= profile.memory_mb)
-    return all(fits) and covers(counted(worker.info.resources), needs_of(profile.resource_amounts))
+    return all(fits) and has_enough_resources(count_addresses(worker.info.resources), to_hashable_amounts(profile.resource_amounts))
 
 
-def is_own_fault(cluster: ClusterState, application: Application) -> bool:
+def is_application_at_fault(cluster: ClusterState, application: Application) -> bool:
     """Return whether executor startup failures should be blamed on the application instead of on a worker.
 
     The application is at fault if its executors failed on several workers, or if no other worker is left to try.
@@ -227,7 +231,7 @@ def is_own_fault(cluster: ClusterState, application: Application) -> bool:
         and worker.state is WorkerState.ALIVE
         and not worker.info.ailment
         and worker.id not in tried
-        and (not line or line in worker.lines)
-        and any(_is_large_enough(worker, application.current_profile(one)) for one in application.profiles)
+        and (not line or line in worker.versions_and_features)
+        and any(_is_worker_large_enough(worker, application.effective_resource_profile(one)) for one in application.profiles)
         for worker in cluster.workers.values()
     )

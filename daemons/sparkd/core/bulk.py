@@ -26,11 +26,11 @@ class BulkRequests:
     old_applications: deque[str] = field(default_factory=deque)
 
     @property
-    def pending(self) -> bool:
+    def has_pending_requests(self) -> bool:
         """Whether a request has not been answered yet."""
         return bool(self.answers)
 
-    def take_answers(self) -> list[Answer]:
+    def pop_responses_if_done(self) -> list[Answer]:
         """Return and clear the pending responses if all ids have been processed. Otherwise return an empty list."""
         if self.to_kill or self.old_drivers or self.old_applications:
             return []
@@ -38,6 +38,6 @@ class BulkRequests:
         return answers
 
 
-def take(ids: deque[str], count: int) -> list[str]:
+def pop_id_batch(ids: deque[str], count: int) -> list[str]:
     """Remove and return up to `count` ids from the front."""
     return [ids.popleft() for _ in range(min(count, len(ids)))]

@@ -37,33 +37,33 @@ class ClusterSecrets:
         self.sent = sent
         self.accepted: tuple[bytes, ...] = (sent,)
 
-    def update(self, sent: bytes, accepted: Sequence[bytes]) -> bool:
+    def replace_secrets(self, sent: bytes, accepted: Sequence[bytes]) -> bool:
         """Replace the secrets, and return whether they have changed. The sent secret is always accepted."""
         previous = (self.sent, self.accepted)
         self.sent = sent
         self.accepted = tuple(accepted) if sent in accepted else (sent, *accepted)
         return (self.sent, self.accepted) != previous
 
-    def sent_first(self) -> tuple[bytes, ...]:
+    def accepted_secrets_sent_first(self) -> tuple[bytes, ...]:
         """Return the accepted secrets, starting with the sent secret."""
         return (self.sent, *(secret for secret in self.accepted if secret != self.sent))
 
-    def ids(self) -> tuple[str, ...]:
+    def accepted_fingerprints(self) -> tuple[str, ...]:
         """Return the fingerprints of the accepted secrets, starting with the sent secret."""
-        return tuple(map(fingerprint, self.sent_first()))
+        return tuple(map(fingerprint, self.accepted_secrets_sent_first()))
 
-    def newest_id(self) -> str:
+    def newest_fingerprint(self) -> str:
         """Return the fingerprint of the newest secret."""
         return fingerprint(self.accepted[-1])
 
-    def verify(self, credential: str, derive: Callable[[bytes], str]) -> bool:
+    def verify_credential(self, credential: str, derive: Callable[[bytes], str]) -> bool:
         """Return whether `derive` computes this credential from one of the accepted secrets."""
         received = credential.encode(errors="replace")
         return any(hmac.compare_digest(received, derive(secret).encode()) for secret in self.accepted if secret)
 
 
-def stage_of(ids: Sequence[str], newest_id: str) -> Stage:
-    """Return the stage of a daemon that reports these `ClusterSecrets.ids`."""
+def rotation_stage(ids: Sequence[str], newest_id: str) -> Stage:
+    """Return the stage of a daemon that reports these `ClusterSecrets.accepted_fingerprints`."""
     if newest_id not in ids:
         return Stage.LACKS
     if ids[0] != newest_id:

@@ -25,9 +25,9 @@ NAMES = (
     "stale_reports",
     "submissions",
     "unregistered_messages",
-    *(f"applications_{state.lower()}" for state in ApplicationState if state.final),
-    *(f"drivers_{state.lower()}" for state in DriverState if state.final),
-    *(f"executors_{state.lower()}" for state in ExecutorState if state.final),
+    *(f"applications_{state.lower()}" for state in ApplicationState if state.is_final),
+    *(f"drivers_{state.lower()}" for state in DriverState if state.is_final),
+    *(f"executors_{state.lower()}" for state in ExecutorState if state.is_final),
 )
 
 

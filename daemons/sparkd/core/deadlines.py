@@ -15,28 +15,28 @@ class Deadlines(Generic[K]):
         self._due: dict[K, float] = {}
         self._heap: list[tuple[float, K]] = []
 
-    def set(self, key: K, due_s: float) -> None:
+    def set_deadline(self, key: K, due_s: float) -> None:
         """Set the key's deadline, replacing any previous deadline."""
         self._due[key] = due_s
         heapq.heappush(self._heap, (due_s, key))
 
-    def drop(self, key: K) -> None:
+    def cancel_deadline(self, key: K) -> None:
         """Remove the key's deadline, if it has one."""
         self._due.pop(key, None)
 
-    def due(self, key: K) -> float | None:
+    def get_deadline(self, key: K) -> float | None:
         """Return the key's deadline, or None."""
         return self._due.get(key)
 
-    def next(self) -> float | None:
+    def earliest_deadline(self) -> float | None:
         """Return the earliest deadline, or None if the queue is empty."""
         while self._heap and self._due.get(self._heap[0][1]) != self._heap[0][0]:
             heapq.heappop(self._heap)
         return self._heap[0][0] if self._heap else None
 
-    def take(self, now_s: float) -> K | None:
+    def pop_expired_key(self, now_s: float) -> K | None:
         """Remove and return a key whose deadline has passed, or return None if no deadline has passed."""
-        first = self.next()
+        first = self.earliest_deadline()
         if first is None or first > now_s:
             return None
         key = heapq.heappop(self._heap)[1]

@@ -85,14 +85,14 @@ class ProcessMemory:
     spare_mb: int | None = None
 
     @property
-    def largest_heap_mb(self) -> int:
+    def largest_fitting_heap_mb(self) -> int:
         """The largest heap that fits if the other memory grows in proportion, as a computed overhead can. It is 0 if unknown."""
         if self.spare_mb is None or not self.heap_mb:
             return 0
         return self.heap_mb + self.spare_mb * self.heap_mb // (self.heap_mb + self.outside_heap_mb)
 
 
-def _suggestion(option: str, current_mb: int, largest_mb: int) -> str:
+def _suggest_larger_size(option: str, current_mb: int, largest_mb: int) -> str:
     """Return a sentence with a larger value that fits. `option` is the text that precedes the value."""
     if largest_mb < current_mb * USEFUL_FACTOR:
         return _NO_CAPACITY
@@ -102,21 +102,21 @@ def _suggestion(option: str, current_mb: int, largest_mb: int) -> str:
     return f"Try {option}{largest_mb}m, which still fits."
 
 
-def _with_heap(advice: str, kind: str, heap_mb: int, largest_mb: int) -> str:
+def _append_heap_advice(advice: str, kind: str, heap_mb: int, largest_mb: int) -> str:
     """Append the current heap of a "driver" or an "executor" and a larger value, if they are known."""
     sentences = [advice]
     if heap_mb:
         sentences.append(f"The configured heap was {heap_mb} MiB.")
     if largest_mb:
-        sentences.append(_suggestion(f"{_HEAP_OPTIONS[kind]} ", heap_mb, largest_mb))
+        sentences.append(_suggest_larger_size(f"{_HEAP_OPTIONS[kind]} ", heap_mb, largest_mb))
     return " ".join(sentences)
 
 
-def _with_executor_heap(advice: str, memory: ProcessMemory) -> str:
-    return _with_heap(advice, "executor", memory.heap_mb, memory.largest_heap_mb)
+def _append_executor_heap_advice(advice: str, memory: ProcessMemory) -> str:
+    return _append_heap_advice(advice, "executor", memory.heap_mb, memory.largest_fitting_heap_mb)
 
 
-def _with_overhead(advice: str, kind: str, memory: ProcessMemory) -> str:
+def _append_overhead_advice(advice: str, kind: str, memory: ProcessMemory) -> str:
     """Append the current overhead of a "driver" or an "executor" and a larger value, if they are known."""
     sentences = [advice]
     if memory.overhead_mb:
@@ -124,11 +124,11 @@ def _with_overhead(advice: str, kind: str, memory: ProcessMemory) -> str:
     elif memory.outside_heap_mb:
         sentences.append(f"The limit allowed {memory.outside_heap_mb} MiB outside the heap.")
     if memory.spare_mb is not None:
-        sentences.append(_overhead_suggestion(kind, memory, memory.spare_mb))
+        sentences.append(_suggest_larger_overhead(kind, memory, memory.spare_mb))
     return " ".join(sentences)
 
 
-def _overhead_suggestion(kind: str, memory: ProcessMemory, spare_mb: int) -> str:
+def _suggest_larger_overhead(kind: str, memory: ProcessMemory, spare_mb: int) -> str:
     if not memory.overhead_mb:
         return f"Up to {spare_mb} MiB more would fit." if spare_mb else _NO_CAPACITY
     option = f"--conf spark.{kind}.memoryOverhead="
@@ -137,27 +137,27 @@ def _overhead_suggestion(kind: str, memory: ProcessMemory, spare_mb: int) -> str
     if spare_mb >= min(memory.overhead_mb, half_heap_mb) or half_heap_mb < MIN_HEAP_MB:
         # On a cluster's only worker, a new submission could otherwise compute a larger heap for the driver.
         same_heap = f"--memory {memory.heap_mb}m " if kind == "driver" else ""
-        return _suggestion(same_heap + option, memory.overhead_mb, largest_mb)
+        return _suggest_larger_size(same_heap + option, memory.overhead_mb, largest_mb)
     return f"{_NO_CAPACITY} Try a smaller heap: {_HEAP_OPTIONS[kind]} {half_heap_mb}m {option}{largest_mb + half_heap_mb}m."
 
 
-def driver_limit_message(message: str, is_command: bool, memory: ProcessMemory) -> str:
+def driver_memory_limit_message(message: str, is_command: bool, memory: ProcessMemory) -> str:
     """Add the sizes to a worker's message about a driver that exceeded its memory limit. A driver's message has no final period."""
     if not is_command:
-        return _with_overhead(f"{message}.", "driver", memory).removesuffix(".")
+        return _append_overhead_advice(f"{message}.", "driver", memory).removesuffix(".")
     if memory.spare_mb is None:
         return message
-    return f"{message}. {_suggestion('--memory ', memory.heap_mb, memory.largest_heap_mb)}".removesuffix(".")
+    return f"{message}. {_suggest_larger_size('--memory ', memory.heap_mb, memory.largest_fitting_heap_mb)}".removesuffix(".")
 
 
 def proven_exit_cause(status: int | None, message: str, over_limit: bool, memory: ProcessMemory) -> str:
     """Return the text that follows an executor's name if its exit proves a lack of memory, or ""."""
     if over_limit:
-        return f"was killed for exceeding its memory limit. {_with_overhead(_MEMORY_ADVICE, 'executor', memory)}"
+        return f"was killed for exceeding its memory limit. {_append_overhead_advice(_MEMORY_ADVICE, 'executor', memory)}"
     if HOST_OOM in message:
-        return f"was {HOST_OOM}. {_with_executor_heap(_HOST_ADVICE, memory)}"
+        return f"was {HOST_OOM}. {_append_executor_heap_advice(_HOST_ADVICE, memory)}"
     if status == EXIT_OOM:
-        advice = _with_executor_heap(_HEAP_ADVICE, memory)
+        advice = _append_executor_heap_advice(_HEAP_ADVICE, memory)
         return f"exited with an OutOfMemoryError (exit code {status}), which usually means that its heap is too small. {advice}"
     return ""
 
@@ -165,14 +165,14 @@ def proven_exit_cause(status: int | None, message: str, over_limit: bool, memory
 def possible_exit_cause(status: int | None, memory: ProcessMemory) -> str:
     """Return the text that follows an executor's name if its exit only suggests a lack of memory or disk space, or ""."""
     if status == EXIT_SIGKILL:
-        advice = _with_executor_heap(_HOST_ADVICE, memory)
+        advice = _append_executor_heap_advice(_HOST_ADVICE, memory)
         return f"was killed by SIGKILL, possibly for lack of memory. Check that host's kernel log for the OOM killer. {advice}"
     if status == EXIT_NO_DIRECTORY:
         return f"could not create a scratch directory (exit code {status}), possibly because the disk is full. {_DISK_ADVICE}"
     return ""
 
 
-def combine(executor_failure: str, stderr_cause: str, heaps_mb: Mapping[str, int]) -> list[str]:
+def combine_failure_messages(executor_failure: str, stderr_cause: str, heaps_mb: Mapping[str, int]) -> list[str]:
     """Return the messages to display. A lack of heap is named once, although both sources usually report it.
 
     `heaps_mb` has the known heap sizes of the "driver" and of an "executor", and the "largest_driver" and "largest_executor".
@@ -180,13 +180,13 @@ def combine(executor_failure: str, stderr_cause: str, heaps_mb: Mapping[str, int
     if _HEAP_ADVICE in executor_failure and _HEAP_ADVICE in stderr_cause:
         return [executor_failure]
     if _HEAP_ADVICE in stderr_cause:
-        stderr_cause = _with_heap(stderr_cause, "executor", heaps_mb.get("executor", 0), heaps_mb.get("largest_executor", 0))
+        stderr_cause = _append_heap_advice(stderr_cause, "executor", heaps_mb.get("executor", 0), heaps_mb.get("largest_executor", 0))
     elif _DRIVER_HEAP_ADVICE in stderr_cause or stderr_cause == _DRIVER_HEAP:
-        stderr_cause = _with_heap(stderr_cause, "driver", heaps_mb.get("driver", 0), heaps_mb.get("largest_driver", 0))
+        stderr_cause = _append_heap_advice(stderr_cause, "driver", heaps_mb.get("driver", 0), heaps_mb.get("largest_driver", 0))
     return [message for message in (executor_failure, stderr_cause) if message]
 
 
-def notice_messages(texts: Sequence[str], omitted: int) -> list[str]:
+def format_driver_notices(texts: Sequence[str], omitted: int) -> list[str]:
     """Return a driver's notices, followed by the number of notices that the worker has omitted."""
     if not omitted:
         return list(texts)
@@ -204,16 +204,16 @@ class StderrScanner:
         self._in_driver = False  # Whether that task ran in the driver.
         self._has_lost_task = False
 
-    def feed(self, data: bytes) -> None:
+    def scan_stderr_chunk(self, data: bytes) -> None:
         """Scan the next bytes of a driver's stderr."""
         lines, newline, rest = (self._incomplete_line + data).rpartition(b"\n")
         self._incomplete_line = rest[:LINE_BYTES]
         # Most output has no error, and a search of the whole chunk is much faster than a scan of each line.
         if newline and (self._task_host or any(marker in lines for marker in _ERROR_MARKERS)):
             for line in lines.split(b"\n"):
-                self._scan(line)
+                self._scan_stderr_line(line)
 
-    def _scan(self, line: bytes) -> None:
+    def _scan_stderr_line(self, line: bytes) -> None:
         if task := _LOST_TASK.search(line):
             self._task_host = task["host"].decode()
             self._in_driver = task["executor"] == b"driver"
@@ -235,9 +235,9 @@ class StderrScanner:
             self.cause = f"A task on {self._task_host} ran out of heap (OutOfMemoryError). {advice}"
         elif self._task_host and _OFF_HEAP_ERROR.search(line):
             self.cause = f"A task on {self._task_host} ran out of off-heap memory in the native engine. {_OFF_HEAP_ADVICE}"
-        elif not self.cause and _HEAP_ERROR.search(line) and self._is_driver_error(line):
+        elif not self.cause and _HEAP_ERROR.search(line) and self._is_error_from_driver(line):
             self.cause = _DRIVER_HEAP
 
-    def _is_driver_error(self, line: bytes) -> bool:
+    def _is_error_from_driver(self, line: bytes) -> bool:
         # After a task has failed, the driver's exception can have an executor's error as its cause.
         return bool(_UNCAUGHT_ERROR.match(line)) or (line.startswith(b"Caused by: java.lang.") and not self._has_lost_task)

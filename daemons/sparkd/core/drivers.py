@@ -25,20 +25,20 @@ from . import (
     stale_restore,
     uploads,
 )
-from .bulk import take
+from .bulk import pop_id_batch
 from .effects import Answer, EndProcess, LaunchDriver
-from .entities import Driver, Worker, shortened
+from .entities import Driver, Worker, truncate_message
 from .events import ClearCompleted, KillAllDrivers, KillDriver, SubmitDriver, UnregisterApplication
 from .explain import fit as explain_fit
 from .explain import waiting
-from .ownership import scoped
-from .resources import unfit
+from .ownership import scope_key_to_owner
+from .resources import validate_resource_amounts
 from .scheduling import queues
 from .scheduling.reservations import FIRST_EXECUTOR_S
 from .state import ClusterState
 from .states import ApplicationState, DriverState, WorkerState
 from .transitions import DriverEvent
-from .values import DriverDescription, Now, ProcessRef, ProcessReport, exit_status
+from .values import DriverDescription, Now, ProcessRef, ProcessReport, to_java_exit_status
 
 #: Maps each driver state that a worker may report to the event that the leader applies. Two states have a special meaning in a report.
 #: RELAUNCHING: the worker can no longer run the driver, because the host rebooted or the driver's saved launch command was deleted.
@@ -59,7 +59,7 @@ MAX_REQUEST_ID = 200
 MAX_PAYLOAD = 256 * 1024
 KILL_REASON = "killed by request"
 NO_SUCH_DRIVER = "Driver {} has already finished or does not exist"
-#: The `killall` and `clear` requests are processed in batches. KILLS_PER_STEP is the number of drivers that one batch kills; a driver with
+#: The `killall` and `start_clearing_history` requests are processed in batches. KILLS_PER_STEP is the number of drivers that one batch kills; a driver with
 #: a large record counts as several (see StoreUsage.work). DELETIONS_PER_STEP is the number of completed drivers, and of completed
 #: applications, that one batch deletes.
 KILLS_PER_STEP, DELETIONS_PER_STEP = 64, 256
@@ -75,40 +75,40 @@ FAILURES_PER_WORKER = 3
 
 def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
     """Queue a submitted driver. If the request id has been seen before, queue nothing and respond with the existing driver's id."""
-    known = cluster.requests.get(event.request_id, event.description.owner) if event.request_id else None
+    known = cluster.requests.find_driver_id(event.request_id, event.description.owner) if event.request_id else None
     if known is not None:
         cluster.counters["duplicate_submissions"] += 1
-        cluster.effect(Answer(event.token, True, f"Driver successfully submitted as {known}", known, existing=True))
+        cluster.queue_outgoing_message(Answer(event.token, True, f"Driver successfully submitted as {known}", known, existing=True))
         return
-    description = _normalize(event.description)
+    description = _normalize_description(event.description)
     why = _validate_submission(cluster, description, event.request_id)
     if why:
-        _reject(cluster, Answer(event.token, False, why))
+        _reject_submission(cluster, Answer(event.token, False, why))
         return
     driver = _create_driver(cluster, description, event.request_id, now)
-    rejection = _check_exclusive_name(cluster, driver, event.token) or _check_limits(cluster, driver, event.token, now)
+    rejection = _check_exclusive_name(cluster, driver, event.token) or _check_queue_and_store_limits(cluster, driver, event.token, now)
     if rejection:
-        _reject(cluster, rejection)
+        _reject_submission(cluster, rejection)
         return
-    _accept(cluster, driver, event, now)
+    _accept_submission(cluster, driver, event, now)
 
 
-def check(cluster: ClusterState, description: DriverDescription, defaults: Mapping[str, str], now: Now) -> Answer:
+def check_submission(cluster: ClusterState, description: DriverDescription, defaults: Mapping[str, str], now: Now) -> Answer:
     """Return a submission's validation error, or the warning and the note about its size. The cluster does not change."""
-    description = _normalize(description)
+    description = _normalize_description(description)
     why = _validate_submission(cluster, description, "")
     if why:
         return Answer(0, False, why)
     driver = _create_driver(cluster, description, "", now)
-    warning = explain_fit.driver_warning(cluster, driver, ())
-    return Answer(0, True, "Nothing was submitted.", warning=warning, note=explain_fit.submission_note(cluster, driver, defaults))
+    warning = explain_fit.driver_cannot_run_warning(cluster, driver, ())
+    return Answer(0, True, "Nothing was submitted.", warning=warning, note=explain_fit.submission_size_note(cluster, driver, defaults))
 
 
-def _normalize(description: DriverDescription) -> DriverDescription:
+def _normalize_description(description: DriverDescription) -> DriverDescription:
     """Return the description with its chosen queue, and with the submitter's name shortened for storage."""
-    queue = chosen_queue(description)
+    queue = requested_queue_name(description)
     if queue or description.submitted_by:
-        return replace(description, queue=queue, submitted_by=shortened(description.submitted_by))
+        return replace(description, queue=queue, submitted_by=truncate_message(description.submitted_by))
     return description
 
 
@@ -117,187 +117,194 @@ def _validate_submission(cluster: ClusterState, description: DriverDescription, 
     if len(request_id) > MAX_REQUEST_ID:
         return f"the request id is {len(request_id)} characters long; the limit is {MAX_REQUEST_ID}"
     return (
-        _validate(description)
-        or queues.validate_name(cluster.policy.queues, description.queue)
-        or job_options.problem(description, cluster.policy.max_grace_s)
+        _validate_description(description)
+        or queues.validate_queue_name(cluster.policy.queues, description.queue)
+        or job_options.validate_options(description, cluster.policy.max_grace_s)
     )
 
 
 def _create_driver(cluster: ClusterState, description: DriverDescription, request_id: str, now: Now) -> Driver:
     """Return a driver with the next free id, without adding it to the cluster."""
     if cluster.policy.memory_limits:
-        description = memory_limits.limited_driver(description)
+        description = memory_limits.driver_with_memory_limit(description)
     number = cluster.numbers.drivers
-    driver_id = ids.driver_id(cluster.policy, now.wall_ms, number, lambda taken: cluster.find_driver(taken) is not None)
+    driver_id = ids.generate_driver_id(cluster.policy, now.wall_ms, number, lambda taken: cluster.find_driver(taken) is not None)
     if cluster.policy.driver_id_as_app_name:
         description = replace(description, properties={**description.properties, "spark.app.name": driver_id})
-    return Driver(driver_id, number, description, now.wall_ms, request_id=scoped(description.owner, request_id))
+    return Driver(driver_id, number, description, now.wall_ms, request_id=scope_key_to_owner(description.owner, request_id))
 
 
 def _check_exclusive_name(cluster: ClusterState, driver: Driver, token: int) -> Answer | None:
     """Return a rejection if other drivers hold the new driver's exclusive name, and it may not replace them."""
-    holders = cluster.holders(driver)
+    holders = cluster.exclusive_name_holders(driver)
     if holders and not driver.description.replace:
         names = " and ".join(f"{holder.id} ({holder.state})" for holder in holders)
-        advice = attempts.holder_warning(cluster, driver) or "Wait until it has ended, or pass --replace to stop it."
+        advice = attempts.exclusive_name_holder_warning(cluster, driver) or "Wait until it has ended, or pass --replace to stop it."
         return Answer(token, False, f"The exclusive name {driver.description.exclusive!r} is in use by {names}. {advice}", holders[0].id)
-    stops_work = any(holder.is_wanted and holder.state is not DriverState.SUBMITTED for holder in holders)
+    stops_work = any(holder.should_keep_running and holder.state is not DriverState.SUBMITTED for holder in holders)
     if not stops_work:
         return None
-    why = explain_fit.problem(cluster, cluster.job_of(driver))
+    why = explain_fit.explain_why_job_cannot_run(cluster, cluster.job_of_driver(driver))
     return Answer(token, False, f"The running driver was not replaced, because the new job cannot run. {why}") if why else None
 
 
-def _check_limits(cluster: ClusterState, driver: Driver, token: int, now: Now) -> Answer | None:
+def _check_queue_and_store_limits(cluster: ClusterState, driver: Driver, token: int, now: Now) -> Answer | None:
     """Return a rejection if the queue or the store is full."""
     why = limits.admit_driver(cluster, driver, now)
     return Answer(token, False, why, full=True) if why else None
 
 
-def _reject(cluster: ClusterState, rejection: Answer) -> None:
+def _reject_submission(cluster: ClusterState, rejection: Answer) -> None:
     cluster.counters["refused_submissions"] += 1
-    cluster.effect(rejection)
+    cluster.queue_outgoing_message(rejection)
 
 
-def _accept(cluster: ClusterState, driver: Driver, event: SubmitDriver, now: Now) -> None:
+def _accept_submission(cluster: ClusterState, driver: Driver, event: SubmitDriver, now: Now) -> None:
     """Store and queue a new driver, and respond with its id."""
     cluster.numbers = replace(cluster.numbers, drivers=driver.number + 1)
     cluster.add_driver(driver)
     if event.request_id:
-        cluster.requests.add(driver.request_id, driver.id)
-    cluster.index_driver(driver)
-    cluster.touch("meta", "counters")
-    cluster.touch("driver", driver.id)
-    cluster.note(f"driver {driver.id}", "-", driver.state, "submitted")
+        cluster.requests.add_request_id(driver.request_id, driver.id)
+    cluster.update_driver_indexes(driver)
+    cluster.mark_record_changed("meta", "counters")
+    cluster.mark_record_changed("driver", driver.id)
+    cluster.log_transition(f"driver {driver.id}", "-", driver.state, "submitted")
     cluster.counters["submissions"] += 1
-    enqueue(cluster, driver, now)
-    _set_timeout(cluster, driver, now)
-    warning = attempts.holder_warning(cluster, driver)
-    cluster.effect(Answer(event.token, True, f"Driver successfully submitted as {driver.id}", driver.id, warning=warning))
+    enqueue_driver(cluster, driver, now)
+    _set_timeout_timer(cluster, driver, now)
+    warning = attempts.exclusive_name_holder_warning(cluster, driver)
+    cluster.queue_outgoing_message(Answer(event.token, True, f"Driver successfully submitted as {driver.id}", driver.id, warning=warning))
 
 
-def enqueue(cluster: ClusterState, driver: Driver, now: Now) -> None:
+def enqueue_driver(cluster: ClusterState, driver: Driver, now: Now) -> None:
     """Stop the drivers that a queued driver replaces, and make it schedulable unless it must wait for other processes."""
-    for other in cluster.holders(driver):
+    for other in cluster.exclusive_name_holders(driver):
         if other.number < driver.number:
-            _replace(cluster, other, driver, now)
-    if attempts.obstacle(cluster, driver):
-        cluster.enqueue(driver, now.boot_s + OBSTACLE_POLL_S)
+            _stop_replaced_driver(cluster, other, driver, now)
+    if attempts.find_start_blocker(cluster, driver):
+        cluster.enqueue_driver(driver, now.boot_s + OBSTACLE_POLL_S)
     else:
-        wake(cluster, driver.id)
+        make_schedulable(cluster, driver.id)
 
 
-def _replace(cluster: ClusterState, holder: Driver, successor: Driver, now: Now) -> None:
+def _stop_replaced_driver(cluster: ClusterState, holder: Driver, successor: Driver, now: Now) -> None:
     """Stop the holder of an exclusive name, unless its successor could then not start."""
-    if not holder.state.final and not holder.kill_requested and not replacement.must_continue(cluster, holder, successor):
+    if not holder.state.is_final and not holder.kill_requested and not replacement.must_keep_old_driver_running(cluster, holder, successor):
         holder.killed_by = f"its replacement {successor.id}"
         _request_kill(cluster, holder, now, f"replaced by {successor.id}")
-    if replacement.may_overlap(holder, successor):
-        for number in attempts.lost(cluster, holder):
+    if replacement.may_overlap_lost_attempts(holder, successor):
+        for number in attempts.lost_attempt_numbers(cluster, holder):
             give_up_attempt(cluster, holder, number, now, f"replaced by {successor.id} while its worker was DEAD")
 
 
 def give_up_attempt(cluster: ClusterState, driver: Driver, number: int, now: Now, cause: str) -> None:
     """Treat a lost attempt as ended. If it is the current attempt, start the next attempt or complete the driver."""
-    if number == driver.attempt and not driver.state.final:
-        _note_expired_timeout(driver, now)
-        if not driver.outlives_lost_attempt:
-            _end(cluster, driver, DriverEvent.GIVE_UP, now, cause, cause, ended=False)
-        elif driver.description.supervise or driver.description.repeatable:
+    if number == driver.attempt and not driver.state.is_final:
+        _flag_if_timed_out(driver, now)
+        if not driver.reruns_after_lost_attempt:
+            _complete_driver(cluster, driver, DriverEvent.GIVE_UP, now, cause, cause, ended=False)
+        elif driver.description.supervise or driver.description.reruns_after_disconnect_timeout:
             relaunch(cluster, driver, now, cause, ended=False)
         else:
-            _retry(cluster, driver, now, cause, ended=False)
+            _retry_with_backoff(cluster, driver, now, cause, ended=False)
     else:
-        cluster.note(f"driver {driver.id}", driver.state, driver.state, f"attempt {number} is given up: {cause}")
-    attempts.give_up(cluster, driver, number)
+        cluster.log_transition(f"driver {driver.id}", driver.state, driver.state, f"attempt {number} is given up: {cause}")
+    attempts.mark_attempts_given_up(cluster, driver, number)
 
 
-def _note_expired_timeout(driver: Driver, now: Now) -> None:
+def _flag_if_timed_out(driver: Driver, now: Now) -> None:
     """Mark a driver as timed out before its timer fires, so that no attempt starts after the timeout."""
     timeout_s = driver.description.timeout_s
     if timeout_s and now.wall_ms >= driver.submitted_ms + 1000 * timeout_s:
         driver.timed_out = True
 
 
-def _set_timeout(cluster: ClusterState, driver: Driver, now: Now, least_s: float = 0.0) -> None:
+def _set_timeout_timer(cluster: ClusterState, driver: Driver, now: Now, least_s: float = 0.0) -> None:
     if timeout_s := driver.description.timeout_s:
         left_s = timeout_s - (now.wall_ms - driver.submitted_ms) / 1000
         left_s += (driver.description.grace_s or 0.0) + TIMEOUT_SLACK_S if driver.timed_out else 0.0
-        cluster.deadlines.set(("timeout", driver.id, 0), now.boot_s + max(left_s, least_s))
+        cluster.deadlines.set_deadline(("timeout", driver.id, 0), now.boot_s + max(left_s, least_s))
 
 
-def time_out(cluster: ClusterState, driver_id: str, now: Now) -> None:
+def stop_timed_out_driver(cluster: ClusterState, driver_id: str, now: Now) -> None:
     """Stop a driver whose timeout has expired. If its worker does not respond, end the driver with an unconfirmed attempt."""
     driver = cluster.drivers[driver_id]
     repeated, driver.timed_out = driver.timed_out, True
-    cluster.touch("driver", driver.id)
+    cluster.mark_record_changed("driver", driver.id)
     worker = cluster.workers.get(driver.worker_id)
     if repeated or worker is None or worker.state is WorkerState.DEAD:
-        _end(cluster, driver, DriverEvent.TIMED_OUT, now, "", "", ended=driver.state.queued)
+        _complete_driver(cluster, driver, DriverEvent.TIMED_OUT, now, "", "", ended=driver.state.is_queued)
     else:
         _request_kill(cluster, driver, now, DriverEvent.TIMED_OUT.value)
-        _set_timeout(cluster, driver, now, TIMEOUT_SLACK_S)
+        _set_timeout_timer(cluster, driver, now, TIMEOUT_SLACK_S)
 
 
-def resume(cluster: ClusterState, driver: Driver, now: Now) -> None:
+def resume_after_failover(cluster: ClusterState, driver: Driver, now: Now) -> None:
     """Restore an active driver's timers and its claim after a failover. Nothing is stored."""
-    _set_timeout(cluster, driver, now, 0.0 if driver.state.queued else REPORT_WAIT_S)
-    follows = driver.description.serial and (driver.description.replace or driver.past or attempts.obstacle(cluster, driver))
-    if driver.state.queued and (driver.backoff_s or follows):
+    _set_timeout_timer(cluster, driver, now, 0.0 if driver.state.is_queued else REPORT_WAIT_S)
+    follows = driver.description.forbids_overlapping_attempts and (
+        driver.description.replace or driver.past or attempts.find_start_blocker(cluster, driver)
+    )
+    if driver.state.is_queued and (driver.backoff_s or follows):
         waited_s = max(0, now.wall_ms - driver.story[-1][0]) / 1000 if driver.story else 0.0
-        cluster.enqueue(driver, now.boot_s + max(REPORT_WAIT_S, (driver.backoff_s or 0.0) - waited_s))
-        if driver.keeps_capacity:
+        cluster.enqueue_driver(driver, now.boot_s + max(REPORT_WAIT_S, (driver.backoff_s or 0.0) - waited_s))
+        if driver.keeps_capacity_for_restart:
             cluster.restarting[driver.id] = None
-    elif driver.keeps_capacity and driver.claim and not cluster.applications_of(driver):
+    elif driver.keeps_capacity_for_restart and driver.claim and not cluster.active_applications_of_driver(driver):
         cluster.restarting[driver.id] = None
 
 
-def chosen_queue(description: DriverDescription) -> str:
+def requested_queue_name(description: DriverDescription) -> str:
     """Return the queue that a submission chose, or ""."""
     return description.queue or description.properties.get(queues.QUEUE_PROPERTY, "").strip()
 
 
-def _validate(description: DriverDescription) -> str:
+def _validate_description(description: DriverDescription) -> str:
     if description.cores < 1 or description.memory_mb < 1:
         return f"a driver needs at least 1 core and 1 MiB, but {description.cores} core(s) and {description.memory_mb} MiB were requested"
     if len(description.payload) > MAX_PAYLOAD:
         return f"the driver's description is {len(description.payload)} bytes long; the limit is {MAX_PAYLOAD}"
-    return unfit(description.resource_amounts)
+    return validate_resource_amounts(description.resource_amounts)
 
 
 def kill(cluster: ClusterState, event: KillDriver, now: Now) -> None:
     """Kill a driver. If its worker is disconnected, record the request and send it when the worker reconnects."""
     driver = cluster.find_driver(event.driver_id)
     if driver is None:
-        cluster.effect(Answer(event.token, False, NO_SUCH_DRIVER.format(event.driver_id), event.driver_id))
+        cluster.queue_outgoing_message(Answer(event.token, False, NO_SUCH_DRIVER.format(event.driver_id), event.driver_id))
         return
-    if not driver.state.final:
-        ok, message = True, _kill_active(cluster, driver, event, now)
+    if not driver.state.is_final:
+        ok, message = True, _kill_active_driver(cluster, driver, event, now)
     elif event.give_up and any(attempt.end for attempt in driver.past):
         ok, message = True, f"The remaining attempts of {driver.id} are given up, and the job does not run again"
         message += "; a worker that reconnects kills any remaining process"
     else:
-        ok, message = False, f"Driver {driver.id} is already {driver.state}" if driver.unconfirmed else NO_SUCH_DRIVER.format(driver.id)
+        ok, message = (
+            False,
+            f"Driver {driver.id} is already {driver.state}" if driver.unconfirmed_attempts else NO_SUCH_DRIVER.format(driver.id),
+        )
     if event.give_up:
-        attempts.give_up(cluster, driver)
-    cluster.effect(Answer(event.token, ok, ". ".join(filter(None, (message, attempts.warning(driver)))), driver.id))
+        attempts.mark_attempts_given_up(cluster, driver)
+    cluster.queue_outgoing_message(
+        Answer(event.token, ok, ". ".join(filter(None, (message, attempts.unconfirmed_attempts_warning(driver)))), driver.id)
+    )
 
 
-def _kill_active(cluster: ClusterState, driver: Driver, event: KillDriver, now: Now) -> str:
+def _kill_active_driver(cluster: ClusterState, driver: Driver, event: KillDriver, now: Now) -> str:
     """Apply a kill request to an active driver, and return the response's message."""
-    unreachable = not driver.state.queued and not cluster.is_connected(driver.worker_id)
+    unreachable = not driver.state.is_queued and not cluster.is_worker_connected(driver.worker_id)
     its_worker = f"its worker {driver.worker_id}".rstrip()  # A driver that was queued in a restored backup has no known worker.
     # A client repeats its request after a failover, which must not kill the retry.
     is_retry = driver.retried and driver.backoff_s
     repeated = is_retry and not driver.kill_requested and driver.past and driver.past[-1].end == "given up"
     if event.give_up and (driver.may_retry if unreachable else repeated):
         if unreachable:
-            _retry(cluster, driver, now, f"an operator gave up the attempt because {its_worker} did not respond", ended=False)
+            _retry_with_backoff(cluster, driver, now, f"an operator gave up the attempt because {its_worker} did not respond", ended=False)
         return f"Attempt {driver.attempt - 1} is given up, and the driver is retried. To end the driver, run `sparkd kill {driver.id}`"
-    driver.killed_by = driver.killed_by or shortened(f"the master, because {event.why}" if event.why else event.by)
+    driver.killed_by = driver.killed_by or truncate_message(f"the master, because {event.why}" if event.why else event.by)
     if unreachable and event.give_up:
         reason = f"marked as killed by an operator because {its_worker} did not respond"
-        _end(cluster, driver, DriverEvent.GIVE_UP, now, reason, reason, ended=False)
+        _complete_driver(cluster, driver, DriverEvent.GIVE_UP, now, reason, reason, ended=False)
         return f"{driver.id} is marked as killed, and does not run again; if {its_worker} reconnects, it kills any remaining process"
     _request_kill(cluster, driver, now, event.why)
     delay = f"; {its_worker} is not responding and will receive the request when it reconnects" if unreachable else ""
@@ -306,77 +313,79 @@ def _kill_active(cluster: ClusterState, driver: Driver, event: KillDriver, now: 
 
 
 def kill_all(cluster: ClusterState, event: KillAllDrivers, now: Now) -> None:
-    """Start killing all active drivers. Drivers are killed in batches, and `continue_bulk` processes the remaining batches later."""
-    cluster.bulk.to_kill, cluster.bulk.killed_by = deque(cluster.drivers), shortened(event.by)
+    """Start killing all active drivers. Drivers are killed in batches, and `process_bulk_request_batch` processes the remaining batches later."""
+    cluster.bulk.to_kill, cluster.bulk.killed_by = deque(cluster.drivers), truncate_message(event.by)
     cluster.bulk.answers.append(Answer(event.token, True, "Kill request for all drivers submitted"))
     if len(cluster.bulk.answers) == 1:
-        continue_bulk(cluster, now)
+        process_bulk_request_batch(cluster, now)
 
 
-def clear(cluster: ClusterState, event: ClearCompleted) -> None:
-    """Start deleting completed drivers and applications (REST clear). `continue_bulk` processes the remaining batches later."""
+def start_clearing_history(cluster: ClusterState, event: ClearCompleted) -> None:
+    """Start deleting completed drivers and applications (REST clear). `process_bulk_request_batch` processes the remaining batches later."""
     cluster.bulk.old_drivers, cluster.bulk.old_applications = deque(cluster.completed_drivers), deque(cluster.completed_applications)
     cluster.bulk.answers.append(Answer(event.token, True, ""))
     if len(cluster.bulk.answers) == 1:
-        _continue_clear(cluster)
+        _clear_next_history_batch(cluster)
 
 
-def continue_bulk(cluster: ClusterState, now: Now) -> None:
-    """Process one batch of the unfinished `killall` and `clear` requests."""
+def process_bulk_request_batch(cluster: ClusterState, now: Now) -> None:
+    """Process one batch of the unfinished `killall` and `start_clearing_history` requests."""
     allowance = KILLS_PER_STEP
     while cluster.bulk.to_kill and allowance > 0:
         driver_id = cluster.bulk.to_kill.popleft()
-        allowance -= cluster.usage.work("driver", driver_id)
+        allowance -= cluster.usage.record_rewrite_cost("driver", driver_id)
         if driver := cluster.drivers.get(driver_id):
             driver.killed_by = driver.killed_by or cluster.bulk.killed_by
             _request_kill(cluster, driver, now)
-    _continue_clear(cluster)
+    _clear_next_history_batch(cluster)
 
 
-def _continue_clear(cluster: ClusterState) -> None:
+def _clear_next_history_batch(cluster: ClusterState) -> None:
     bulk = cluster.bulk
-    cluster.forget_drivers([old for old in take(bulk.old_drivers, DELETIONS_PER_STEP) if old in cluster.completed_drivers])
-    cluster.forget_applications([old for old in take(bulk.old_applications, DELETIONS_PER_STEP) if old in cluster.completed_applications])
-    for answer in bulk.take_answers():
-        cluster.effect(answer)
+    cluster.evict_completed_drivers([old for old in pop_id_batch(bulk.old_drivers, DELETIONS_PER_STEP) if old in cluster.completed_drivers])
+    cluster.evict_completed_applications(
+        [old for old in pop_id_batch(bulk.old_applications, DELETIONS_PER_STEP) if old in cluster.completed_applications]
+    )
+    for answer in bulk.pop_responses_if_done():
+        cluster.queue_outgoing_message(answer)
 
 
 def _request_kill(cluster: ClusterState, driver: Driver, now: Now, why: str = "") -> None:
     """Kill a queued driver immediately, or ask the worker of a launched driver to kill it."""
-    if driver.state.queued:
-        _end(cluster, driver, DriverEvent.KILL, now, why or "killed while it was queued", why or KILL_REASON)
+    if driver.state.is_queued:
+        _complete_driver(cluster, driver, DriverEvent.KILL, now, why or "killed while it was queued", why or KILL_REASON)
         return
-    cluster.move_driver(driver, DriverEvent.KILL, now)
+    cluster.transition_driver(driver, DriverEvent.KILL, now)
     if not driver.kill_requested:
         driver.kill_requested = True
-        cluster.touch("driver", driver.id)
+        cluster.mark_record_changed("driver", driver.id)
     worker = cluster.workers.get(driver.worker_id)
     if worker is not None and worker.connected:
-        cluster.effect(EndProcess(worker.id, driver.ref, why or KILL_REASON))
+        cluster.queue_outgoing_message(EndProcess(worker.id, driver.process_ref, why or KILL_REASON))
 
 
-def report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
+def apply_driver_report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
     """Apply a worker's report of a driver attempt, and return whether the worker should keep the process running.
 
     The reported state must be a key of REPORTS.
     """
     event = REPORTS[process.state]
-    attempts.report(cluster, worker, process)
+    attempts.apply_past_attempt_report(cluster, worker, process)
     driver = cluster.drivers.get(process.ref.owner) or stale_restore.adopt_driver(cluster, worker, process, now)
     if driver is None:
         return False
     if driver.doubt:
-        stale_restore.settle(cluster, driver, worker, process)
-    current = process.ref == driver.ref and driver.worker_id == worker.id
-    if current and not driver.state.queued:
-        _report_current_attempt(cluster, driver, worker, process, event, now)
-        return event is not DriverEvent.STARTED or process.ref == driver.ref
+        stale_restore.resolve_uncertain_driver(cluster, driver, worker, process)
+    current = process.ref == driver.process_ref and driver.worker_id == worker.id
+    if current and not driver.state.is_queued:
+        _apply_current_attempt_report(cluster, driver, worker, process, event, now)
+        return event is not DriverEvent.STARTED or process.ref == driver.process_ref
     lost = driver.state is DriverState.RELAUNCHING and process.ref.number == driver.attempt - 1 and driver.lost_on == worker.id
-    if lost and event is DriverEvent.FINISHED and not _was_interrupted(cluster, driver, process):
+    if lost and event is DriverEvent.FINISHED and not _was_application_killed_first(cluster, driver, process):
         driver.attempt -= 1
-        driver.worker_id, driver.worker_address = worker.id, worker.address
-        _copy_progress(driver, process)
-        _end(
+        driver.worker_id, driver.worker_address = worker.id, worker.host_and_port
+        _copy_run_details_from_report(driver, process)
+        _complete_driver(
             cluster,
             driver,
             event,
@@ -389,7 +398,7 @@ def report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: N
     return False
 
 
-def _was_interrupted(cluster: ClusterState, driver: Driver, process: ProcessReport) -> bool:
+def _was_application_killed_first(cluster: ClusterState, driver: Driver, process: ProcessReport) -> bool:
     """Return whether the leader killed an application of an attempt before the attempt exited. Exit code 0 then proves no success."""
     return any(
         app.description.driver_id == driver.id
@@ -399,40 +408,40 @@ def _was_interrupted(cluster: ClusterState, driver: Driver, process: ProcessRepo
     )
 
 
-def _report_current_attempt(
+def _apply_current_attempt_report(
     cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now
 ) -> None:
     if process.resources and not driver.resources:  # Stored by 0.1.0 or earlier: a record without resources.
         driver.resources = process.resources
-        cluster.touch("driver", driver.id)
+        cluster.mark_record_changed("driver", driver.id)
     if event is DriverEvent.STARTED:
-        _report_running(cluster, driver, worker, process, now)
+        _handle_driver_running(cluster, driver, worker, process, now)
     elif event is DriverEvent.NOT_STARTED:
-        _report_failed_start(cluster, driver, worker, process, now)
+        _handle_failed_start(cluster, driver, worker, process, now)
     elif event is DriverEvent.LOST_SUPERVISED:
-        _report_interruption(cluster, driver, worker, process, now)
+        _handle_interrupted_attempt(cluster, driver, worker, process, now)
     else:
-        _report_exit(cluster, driver, worker, process, event, now)
+        _handle_driver_exit(cluster, driver, worker, process, event, now)
 
 
-def _report_running(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _handle_driver_running(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Record that a driver is running. A supervised driver that keeps failing moves to another worker."""
     new_run = process.runs > driver.runs
     follows_failure = process.runs > 1 or (driver.backoff_s and driver.description.supervise)
     if new_run and follows_failure:
         crash_loop.record_restart(driver, process.started_ms or now.wall_ms)
-        if driver.claim and not crash_loop.in_crash_loop(driver, now.wall_ms):
+        if driver.claim and not crash_loop.is_in_crash_loop(driver, now.wall_ms):
             cluster.restarting[driver.id] = None
-    _copy_progress(driver, process)
+    _copy_run_details_from_report(driver, process)
     driver.confirmed = True
-    backoff.runs(cluster, worker, driver.ref, now)
+    backoff.start_trial_timer(cluster, worker, driver.process_ref, now)
     _update_running_message(driver, process, new_run)
-    cluster.move_driver(driver, DriverEvent.STARTED, now, f"attempt {driver.attempt} is running on {worker.id}")
+    cluster.transition_driver(driver, DriverEvent.STARTED, now, f"attempt {driver.attempt} is running on {worker.id}")
     if new_run:
         # Store that the driver has started. A worker can lose its own record of started processes. Without this write, the next leader
         # would then assume that the launch command never arrived, and would start the driver a second time.
-        cluster.touch("driver", driver.id)
-    if process.backoff_s and _should_move(cluster, driver, process.backoff_s):
+        cluster.mark_record_changed("driver", driver.id)
+    if process.backoff_s and _should_move_to_other_worker(cluster, driver, process.backoff_s):
         cause = f"it failed repeatedly on worker {worker.id}: {process.message}"
         relaunch(cluster, driver, now, cause, ended=False, backoff_s=min(process.backoff_s, crash_loop.MAX_BACKOFF_S))
 
@@ -447,10 +456,10 @@ def _update_running_message(driver: Driver, process: ProcessReport, new_run: boo
         driver.message = ""
 
 
-def _report_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _handle_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Exclude a worker that could not start a driver, and queue the driver again, unless a kill was requested."""
     if driver.kill_requested:
-        _report_exit(cluster, driver, worker, process, DriverEvent.NEVER_STARTED, now)
+        _handle_driver_exit(cluster, driver, worker, process, DriverEvent.NEVER_STARTED, now)
         return
     backoff.exclude_worker(cluster, worker, process.message or "it could not start a driver", now, user=driver.description.owner)
     driver.unstarted += 1
@@ -458,65 +467,76 @@ def _report_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, 
     # The driver is back in the queue. After its second failed start, delay each retry. The driver's own files may be filling the
     # disks, and immediate retries would then fill the disk of one worker after another.
     if driver.unstarted > 1:
-        cluster.enqueue(driver, now.boot_s + backoff.pause_s(driver.unstarted))
+        cluster.enqueue_driver(driver, now.boot_s + backoff.backoff_delay_s(driver.unstarted))
 
 
-def _report_interruption(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _handle_interrupted_attempt(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Relaunch a driver that its worker can no longer run, or treat the report as an exit."""
     if process.evicted:
-        _note_expired_timeout(driver, now)
-    if _continues_elsewhere(driver, process):
+        _flag_if_timed_out(driver, now)
+    if _should_relaunch_elsewhere(driver, process):
         relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
     else:
         event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
-        _report_exit(cluster, driver, worker, process, event, now)
+        _handle_driver_exit(cluster, driver, worker, process, event, now)
 
 
-def _report_exit(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now) -> None:
+def _handle_driver_exit(
+    cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now
+) -> None:
     """Retry or complete a driver whose current attempt has ended."""
-    _copy_progress(driver, process)
+    _copy_run_details_from_report(driver, process)
     if event is not DriverEvent.ERROR:
-        backoff.worked(cluster, worker, driver.ref)
+        backoff.record_successful_run(cluster, worker, driver.process_ref)
     is_retry_due = event in (DriverEvent.FAILED, DriverEvent.ERROR) and driver.may_retry
     final_notice = process.usage.notices.final if process.usage and process.usage.notices else ""
     if is_retry_due and not final_notice:
-        _retry(cluster, driver, now, f"it failed on worker {worker.id}: {process.message}")
+        _retry_with_backoff(cluster, driver, now, f"it failed on worker {worker.id}: {process.message}")
         return
-    cause = event if process.exit_code is None else f"{event}, exit code {exit_status(process.exit_code)}"
+    cause = event if process.exit_code is None else f"{event}, exit code {to_java_exit_status(process.exit_code)}"
     message = process.message
     if process.over_limit and event is DriverEvent.FAILED:
-        message = diagnosis.driver_limit_message(message, driver.description.kind == "command", memory_sizes.of_driver(cluster, driver))
+        message = diagnosis.driver_memory_limit_message(
+            message, driver.description.kind == "command", memory_sizes.driver_memory_sizes(cluster, driver)
+        )
     if is_retry_due:
         message = f"{message}; the job is not retried, because a retry cannot help: {final_notice.removesuffix('.')}"
-    _end(cluster, driver, event, now, message, cause)
+    _complete_driver(cluster, driver, event, now, message, cause)
 
 
-def _continues_elsewhere(driver: Driver, process: ProcessReport) -> bool:
+def _should_relaunch_elsewhere(driver: Driver, process: ProcessReport) -> bool:
     """Return whether a driver gets another attempt after its worker has reported that it cannot continue running the driver."""
     description = driver.description
-    return driver.is_wanted and (description.supervise or (bool(process.evicted) and description.allows_repetition))
+    return driver.should_keep_running and (description.supervise or (bool(process.evicted) and description.allows_second_attempt))
 
 
-def _should_move(cluster: ClusterState, driver: Driver, backoff_s: float) -> bool:
+def _should_move_to_other_worker(cluster: ClusterState, driver: Driver, backoff_s: float) -> bool:
     """Return whether a supervised driver keeps failing, and fits on another worker. The back-off doubles from 1 s with each failure."""
     if driver.kill_requested or driver.runs < FAILURES_PER_WORKER or backoff_s < 2 ** (FAILURES_PER_WORKER - 1):
         return False
-    held = {one.worker_id for one in cluster.reservations.of(driver.id) if one.request.size == driver.shape}  # The two can swap workers.
-    return bool({*held, *map(cluster.capacity.id_at, cluster.capacity.fitting(driver.needs))} - {driver.worker_id})
+    held = {
+        one.worker_id
+        for one in cluster.reservations.list_for_owner(driver.id)
+        if one.request.cores_and_memory == driver.cores_and_memory_mb
+    }  # The two can swap workers.
+    return bool(
+        {*held, *map(cluster.capacity.worker_id_at_index, cluster.capacity.fitting_worker_indexes(driver.worker_requirements))}
+        - {driver.worker_id}
+    )
 
 
-def _retry(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool = True) -> None:
+def _retry_with_backoff(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool = True) -> None:
     driver.retried, driver.last_exit_code = (driver.retried or 0) + 1, driver.exit_code
     relaunch(cluster, driver, now, cause, ended=ended, backoff_s=min(2.0**driver.retried, crash_loop.MAX_BACKOFF_S))
 
 
-def _end_applications(cluster: ClusterState, driver: Driver, now: Now, ended: bool) -> None:
+def _unregister_driver_applications(cluster: ClusterState, driver: Driver, now: Now, ended: bool) -> None:
     why = f"attempt {driver.attempt} of its driver {'has ended' if ended else 'was abandoned by the leader'}"
-    for application in cluster.applications_of(driver):
+    for application in cluster.active_applications_of_driver(driver):
         applications.unregister(cluster, UnregisterApplication(application.id, "FINISHED" if ended else "KILLED", why), now)
 
 
-def _copy_progress(driver: Driver, process: ProcessReport) -> None:
+def _copy_run_details_from_report(driver: Driver, process: ProcessReport) -> None:
     driver.runs = max(driver.runs, process.runs)
     driver.started_ms = process.started_ms or driver.started_ms
     driver.ended_ms = process.ended_ms
@@ -527,14 +547,16 @@ def _copy_progress(driver: Driver, process: ProcessReport) -> None:
         driver.last_exit_code = process.exit_code
 
 
-def _not_started(cluster: ClusterState, driver: Driver) -> str:
+def _explain_never_started(cluster: ClusterState, driver: Driver) -> str:
     """Return the part of a timed-out driver's message that says why the driver was still queued."""
     subject = "it never started" if driver.attempt == 1 else f"attempt {driver.attempt} never started"
-    why = explain_fit.problem(cluster, cluster.job_of(driver)) or waiting.reason(cluster, driver.id)
+    why = explain_fit.explain_why_job_cannot_run(cluster, cluster.job_of_driver(driver)) or waiting.waiting_reason(cluster, driver.id)
     return f"{subject}. {why}".removesuffix(".")
 
 
-def _end(cluster: ClusterState, driver: Driver, event: DriverEvent, now: Now, message: str, cause: str, ended: bool = True) -> None:
+def _complete_driver(
+    cluster: ClusterState, driver: Driver, event: DriverEvent, now: Now, message: str, cause: str, ended: bool = True
+) -> None:
     """Complete a driver. ended: its current attempt is known not to be running."""
     if event is DriverEvent.FINISHED or (event is DriverEvent.KILLED and driver.killed_by):
         driver.timed_out = None
@@ -542,22 +564,26 @@ def _end(cluster: ClusterState, driver: Driver, event: DriverEvent, now: Now, me
         event = DriverEvent.TIMED_OUT
         message = cause = f"timed out {driver.description.timeout_s:.10g} s after its submission"
         message += "" if ended else "; the result is unknown, because its worker had not reported an exit"
-        message += f"; {_not_started(cluster, driver)}" if driver.state.queued else ""
-    if driver.description.serial or not ended:
-        _end_applications(cluster, driver, now, ended)
+        message += f"; {_explain_never_started(cluster, driver)}" if driver.state.is_queued else ""
+    if driver.description.forbids_overlapping_attempts or not ended:
+        _unregister_driver_applications(cluster, driver, now, ended)
     failed = event in (DriverEvent.FAILED, DriverEvent.ERROR, DriverEvent.TIMED_OUT) or driver.runs > 1
-    if not ended or (failed and not driver.state.queued):
-        attempts.record(cluster, driver, ended)
-    if (holders := cluster.holders(driver)) and (successor := holders[-1]).number > driver.number and successor.state.queued:
+    if not ended or (failed and not driver.state.is_queued):
+        attempts.record_past_attempt(cluster, driver, ended)
+    if (
+        (holders := cluster.exclusive_name_holders(driver))
+        and (successor := holders[-1]).number > driver.number
+        and successor.state.is_queued
+    ):
         successor.claim, cluster.restarting[successor.id] = successor.claim or driver.claim, None
-        cluster.touch("driver", successor.id)
-    cluster.move_driver(driver, event, now, cause)
+        cluster.mark_record_changed("driver", successor.id)
+    cluster.transition_driver(driver, event, now, cause)
     driver.message = message
     cluster.complete_driver(driver, now)
     cluster.counters[f"drivers_{driver.state.lower()}"] += 1
 
 
-def lose(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool = False) -> None:
+def handle_lost_driver(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool = False) -> None:
     """Handle a driver whose worker was lost or no longer reports the driver.
 
     A supervised driver is relaunched, unless a kill request is pending, it must wait for its disconnect timeout, or its state is uncertain
@@ -566,40 +592,42 @@ def lose(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: boo
     ended: the process has certainly exited, but its result is lost. An unsupervised driver then becomes ERROR, as with Apache's Master.
     """
     if driver.timed_out:
-        _end(cluster, driver, DriverEvent.TIMED_OUT, now, "", "", ended)
+        _complete_driver(cluster, driver, DriverEvent.TIMED_OUT, now, "", "", ended)
         return
     if driver.doubt:
-        _mark_unknown(cluster, driver, now, cause)
+        _mark_state_unknown(cluster, driver, now, cause)
         return
     may_start = ended or driver.description.disconnect_timeout_s is None
     if driver.description.supervise and not driver.kill_requested and may_start:
         relaunch(cluster, driver, now, cause, ended=ended)
         return
     if ended and driver.may_retry:
-        _retry(cluster, driver, now, cause)
+        _retry_with_backoff(cluster, driver, now, cause)
         return
     if ended:
         event = DriverEvent.NEVER_STARTED if driver.kill_requested else DriverEvent.ENDED_UNSEEN
         worker = cluster.workers.get(driver.worker_id)
-        records = "the worker's records are lost" if worker is None or worker.journals else "Apache's Worker does not record it"
+        records = (
+            "the worker's records are lost" if worker is None or worker.keeps_process_journal else "Apache's Worker does not record it"
+        )
         reason = f"{cause}; the driver's result is unknown because {records}"
-        _end(cluster, driver, event, now, reason, reason)
+        _complete_driver(cluster, driver, event, now, reason, reason)
         return
-    _mark_unknown(cluster, driver, now, cause)
+    _mark_state_unknown(cluster, driver, now, cause)
 
 
-def _mark_unknown(cluster: ClusterState, driver: Driver, now: Now, cause: str) -> None:
+def _mark_state_unknown(cluster: ClusterState, driver: Driver, now: Now, cause: str) -> None:
     """Mark a driver as UNKNOWN, because it may still be running."""
     if driver.state is DriverState.UNKNOWN:
         return
-    cluster.move_driver(driver, DriverEvent.LOST, now, cause)
+    cluster.transition_driver(driver, DriverEvent.LOST, now, cause)
     if driver.description.disconnect_timeout_s is not None and not driver.doubt:
         other_end = "the job's disconnect timeout expires"
     else:
         effect = "runs the job again unless it was killed" if driver.may_retry else "ends the job"
         other_end = f"an operator runs `sparkd kill --give-up`, which {effect}"
     driver.message = f"{cause}; the state stays UNKNOWN until the worker responds or {other_end}"
-    cluster.touch("driver", driver.id)
+    cluster.mark_record_changed("driver", driver.id)
 
 
 def relaunch(
@@ -616,16 +644,16 @@ def relaunch(
 
     ended: the current attempt is known not to be running. backoff_s: the delay before the next attempt, if the current one has failed.
     """
-    _end_applications(cluster, driver, now, ended)
+    _unregister_driver_applications(cluster, driver, now, ended)
     if event is not DriverEvent.NOT_STARTED:
-        attempts.record(cluster, driver, ended)
+        attempts.record_past_attempt(cluster, driver, ended)
     driver.backoff_s = backoff_s
-    if not driver.keeps_capacity:
+    if not driver.keeps_capacity_for_restart:
         cluster.restarting.pop(driver.id, None)
     elif backoff_s or driver.claim:
         cluster.restarting[driver.id] = None
-    cluster.move_driver(driver, event, now, f"attempt {driver.attempt}: {cause}")
-    cluster.unassign(driver)
+    cluster.transition_driver(driver, event, now, f"attempt {driver.attempt}: {cause}")
+    cluster.unassign_driver(driver)
     driver.lost_on = driver.worker_id
     driver.worker_id = driver.worker_address = ""
     driver.attempt += 1
@@ -640,27 +668,27 @@ def relaunch(
     driver.resources = {}
     driver.message = cause
     if backoff_s:
-        cluster.enqueue(driver, now.boot_s + backoff_s)
+        cluster.enqueue_driver(driver, now.boot_s + backoff_s)
     else:
-        enqueue(cluster, driver, now)
-    cluster.touch("driver", driver.id)
+        enqueue_driver(cluster, driver, now)
+    cluster.mark_record_changed("driver", driver.id)
     cluster.counters["relaunched_drivers"] += 1
 
 
-def withhold(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now, why: str) -> None:
+def revert_unsent_launch(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now, why: str) -> None:
     """Put a driver whose launch command was not sent back in the queue. Each retry is delayed longer."""
     driver = cluster.drivers.get(ref.owner)
-    if driver is None or driver.ref != ref or driver.worker_id != worker.id:
+    if driver is None or driver.process_ref != ref or driver.worker_id != worker.id:
         return
     if driver.kill_requested:
-        _end(cluster, driver, DriverEvent.NEVER_STARTED, now, why, why)
+        _complete_driver(cluster, driver, DriverEvent.NEVER_STARTED, now, why, why)
         return
     driver.unstarted += 1
     relaunch(cluster, driver, now, why, DriverEvent.NOT_STARTED)
-    cluster.enqueue(driver, now.boot_s + backoff.pause_s(driver.unstarted))
+    cluster.enqueue_driver(driver, now.boot_s + backoff.backoff_delay_s(driver.unstarted))
 
 
-def follow(cluster: ClusterState, worker: Worker, processes: tuple[ProcessReport, ...], now: Now) -> None:
+def reassign_to_new_worker_id(cluster: ClusterState, worker: Worker, processes: tuple[ProcessReport, ...], now: Now) -> None:
     """Reassign running drivers to a worker that lost its local state and has registered under a new id.
 
     The worker finds its running processes by scanning the host, and reports them in `processes`. If a driver is assigned to the old worker
@@ -669,26 +697,32 @@ def follow(cluster: ClusterState, worker: Worker, processes: tuple[ProcessReport
     formers = set()
     for process in processes:
         driver = cluster.drivers.get(process.ref.owner) if process.ref.kind == "driver" else None
-        if driver is None or driver.ref != process.ref or driver.state.queued or driver.state.final or driver.worker_id == worker.id:
+        if (
+            driver is None
+            or driver.process_ref != process.ref
+            or driver.state.is_queued
+            or driver.state.is_final
+            or driver.worker_id == worker.id
+        ):
             continue
-        # Skip a driver whose state is uncertain after a snapshot restore. `stale_restore.settle` assigns such a driver to a worker later.
+        # Skip a driver whose state is uncertain after a snapshot restore. `stale_restore.resolve_uncertain_driver` assigns such a driver to a worker later.
         if driver.doubt:
             continue
         former = cluster.workers.get(driver.worker_id)
         if former is None or not former.connected:
             formers.add(driver.worker_id)
             if former is not None:
-                former.release(process.ref)
-            cluster.unassign(driver)
-            cluster.assign(driver, worker)
-            cluster.touch("driver", driver.id)
+                former.release_process_resources(process.ref)
+            cluster.unassign_driver(driver)
+            cluster.assign_driver_to_worker(driver, worker)
+            cluster.mark_record_changed("driver", driver.id)
     for former_id in sorted(formers):
-        cluster.note(f"worker {former_id}", "-", "-", f"its id changed to {worker.id}")
+        cluster.log_transition(f"worker {former_id}", "-", "-", f"its id changed to {worker.id}")
         for driver_id in sorted(cluster.drivers_of.get(former_id, ()), key=lambda known: cluster.drivers[known].number):
-            lose(cluster, cluster.drivers[driver_id], now, f"worker {former_id} has lost its id and its journal", ended=True)
+            handle_lost_driver(cluster, cluster.drivers[driver_id], now, f"worker {former_id} has lost its id and its journal", ended=True)
 
 
-def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], now: Now, again: bool) -> None:
+def reconcile_worker_drivers(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], now: Now, again: bool) -> None:
     """Reconcile drivers with a worker's full report: resend launches that never arrived, and resend pending kill requests.
 
     A sparkd worker records its processes on disk, but Apache's Worker does not. If Apache's Worker omits a driver, the outcome depends on
@@ -697,69 +731,71 @@ def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], 
     - If `again` is true, the launch command may still be in transit. A driver that has not been reported yet is left unchanged.
     - If `again` is false, the driver has exited or its launch command never arrived. The driver is relaunched only if it is supervised.
     """
-    attempts.reconcile(cluster, worker, reported)
+    attempts.reconcile_past_attempts(cluster, worker, reported)
     for driver_id in sorted(cluster.drivers_of.get(worker.id, ()), key=lambda known: cluster.drivers[known].number):
         driver = cluster.drivers[driver_id]
-        if driver.ref in reported:
+        if driver.process_ref in reported:
             if driver.kill_requested:
-                cluster.effect(EndProcess(worker.id, driver.ref, KILL_REASON))
-        elif not worker.journals and again and not driver.confirmed:
-            worker.occupy(driver.ref, *driver.shape, driver.resources)
-        elif not worker.journals:
-            lose(cluster, driver, now, f"worker {worker.id} does not have attempt {driver.attempt}", ended=True)
+                cluster.queue_outgoing_message(EndProcess(worker.id, driver.process_ref, KILL_REASON))
+        elif not worker.keeps_process_journal and again and not driver.confirmed:
+            worker.allocate_process_resources(driver.process_ref, *driver.cores_and_memory_mb, driver.resources)
+        elif not worker.keeps_process_journal:
+            handle_lost_driver(cluster, driver, now, f"worker {worker.id} does not have attempt {driver.attempt}", ended=True)
         elif driver.kill_requested and not driver.confirmed:
             # The launch command may still be in transit, so only the worker's response to the kill proves that nothing runs.
-            worker.occupy(driver.ref, *driver.shape, driver.resources)
-            cluster.effect(EndProcess(worker.id, driver.ref, KILL_REASON))
+            worker.allocate_process_resources(driver.process_ref, *driver.cores_and_memory_mb, driver.resources)
+            cluster.queue_outgoing_message(EndProcess(worker.id, driver.process_ref, KILL_REASON))
         elif driver.kill_requested:
             reason = "killed before its worker had started it"
-            _end(cluster, driver, DriverEvent.NEVER_STARTED, now, reason, reason)
+            _complete_driver(cluster, driver, DriverEvent.NEVER_STARTED, now, reason, reason)
         elif driver.doubt:
-            _mark_unknown(cluster, driver, now, f"worker {worker.id} does not report it")
+            _mark_state_unknown(cluster, driver, now, f"worker {worker.id} does not report it")
         elif driver.confirmed:
             # The worker reported this driver as running earlier, but omits it now. The file in which the worker records its processes must
             # have been deleted.
-            lose(cluster, driver, now, f"worker {worker.id} no longer reports attempt {driver.attempt}", ended=True)
+            handle_lost_driver(cluster, driver, now, f"worker {worker.id} no longer reports attempt {driver.attempt}", ended=True)
         else:
-            worker.occupy(driver.ref, *driver.shape, driver.resources)
-            cluster.move_driver(
+            worker.allocate_process_resources(driver.process_ref, *driver.cores_and_memory_mb, driver.resources)
+            cluster.transition_driver(
                 driver, DriverEvent.LAUNCHED_AGAIN, now, f"worker {worker.id} had not received attempt {driver.attempt} yet"
             )
-            cluster.effect(_launch_effect(driver))
+            cluster.queue_outgoing_message(_build_launch_command(driver))
 
 
-def _launch_effect(driver: Driver) -> LaunchDriver:
+def _build_launch_command(driver: Driver) -> LaunchDriver:
     description = driver.description
     if driver.backoff_s and description.supervise:
         description = replace(description, backoff_s=min(2 * driver.backoff_s, crash_loop.MAX_BACKOFF_S))
-    return LaunchDriver(driver.worker_id, driver.ref, description, driver.resources)
+    return LaunchDriver(driver.worker_id, driver.process_ref, description, driver.resources)
 
 
 def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> int:
     """Launch a queued driver on a worker, and return the cost in units of the scheduling pass's work budget."""
-    cluster.release(*cluster.reservations.of(driver.id, "driver"), *cluster.reservations.of(driver.id, "next attempt"))
-    if driver.keeps_capacity and driver.claim:
+    cluster.release_reservations(
+        *cluster.reservations.list_for_owner(driver.id, "driver"), *cluster.reservations.list_for_owner(driver.id, "next attempt")
+    )
+    if driver.keeps_capacity_for_restart and driver.claim:
         cluster.restarting[driver.id] = None
-    for one in cluster.reservations.of(driver.id, "first executor"):
+    for one in cluster.reservations.list_for_owner(driver.id, "first executor"):
         one.until_s = max(one.until_s, now.boot_s + FIRST_EXECUTOR_S)
         driver.lacks_executors = "spark.executor.cores" not in driver.description.properties
         cluster.spark_driver_started_s[one.request.queue] = now.boot_s
-    cluster.dequeue(driver)
-    cluster.turns.started(driver, cluster.ledger.queue_of(driver))
-    cluster.assign(driver, worker)
-    cluster.move_driver(driver, DriverEvent.ASSIGNED, now, f"attempt {driver.attempt} assigned to {worker.id}")
+    cluster.dequeue_driver(driver)
+    cluster.turns.record_driver_start(driver, cluster.ledger.effective_queue_name(driver))
+    cluster.assign_driver_to_worker(driver, worker)
+    cluster.transition_driver(driver, DriverEvent.ASSIGNED, now, f"attempt {driver.attempt} assigned to {worker.id}")
     driver.launched_ms = now.wall_ms
     driver.message = ""
-    driver.resources = worker.pick(driver.description.resource_amounts)
-    worker.occupy(driver.ref, *driver.shape, driver.resources)
-    backoff.launched(cluster, worker, driver.ref)
-    cluster.sync_capacity(worker)
+    driver.resources = worker.choose_resource_addresses(driver.description.resource_amounts)
+    worker.allocate_process_resources(driver.process_ref, *driver.cores_and_memory_mb, driver.resources)
+    backoff.record_trial_launch(cluster, worker, driver.process_ref)
+    cluster.update_worker_free_capacity(worker)
     cluster.counters["launched_drivers"] += 1
-    cluster.effect(_launch_effect(driver))
-    return cluster.usage.work("driver", driver.id)
+    cluster.queue_outgoing_message(_build_launch_command(driver))
+    return cluster.usage.record_rewrite_cost("driver", driver.id)
 
 
-def wake(cluster: ClusterState, driver_id: str) -> None:
+def make_schedulable(cluster: ClusterState, driver_id: str) -> None:
     """Make a queued driver schedulable."""
-    if (driver := cluster.drivers.get(driver_id)) is not None and driver.state.queued:
-        cluster.enqueue(driver)
+    if (driver := cluster.drivers.get(driver_id)) is not None and driver.state.is_queued:
+        cluster.enqueue_driver(driver)

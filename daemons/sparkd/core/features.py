@@ -50,40 +50,40 @@ def _has_uploads(description: DriverDescription) -> bool:
     return bool(description.uploads)
 
 
-def _has_worker_options(description: DriverDescription) -> bool:
-    return description.serial or description.grace_s is not None
+def _needs_worker_job_options(description: DriverDescription) -> bool:
+    return description.forbids_overlapping_attempts or description.grace_s is not None
 
 
 def _needs_host_defaults(description: DriverDescription) -> bool:
     # A plain jar must not wait for this feature, because the cluster may have only Apache's workers.
-    needs_sparkd = description.kind != "jvm" or _has_uploads(description) or _has_worker_options(description)
-    return description.inherits_defaults and needs_sparkd
+    needs_sparkd = description.kind != "jvm" or _has_uploads(description) or _needs_worker_job_options(description)
+    return description.inherits_cluster_defaults and needs_sparkd
 
 
 def _has_disconnect_timeout(description: DriverDescription) -> bool:
     return description.disconnect_timeout_s is not None
 
 
-def _is_native(description: DriverDescription) -> bool:
-    return description.is_native
+def _uses_native_engine(description: DriverDescription) -> bool:
+    return description.uses_native_engine
 
 
 #: The features from the oldest to the newest. A daemon that announces a feature also has the earlier features.
 FEATURES = (
     Feature(UPLOADS, "uploaded files", on_masters=False, needs_worker=_has_uploads),
-    Feature(JOB_OPTIONS, "--retries, --exclusive and --grace-period", on_masters=True, needs_worker=_has_worker_options),
+    Feature(JOB_OPTIONS, "--retries, --exclusive and --grace-period", on_masters=True, needs_worker=_needs_worker_job_options),
     Feature(DEFAULTS, "the cluster's defaults", on_masters=True, needs_worker=_needs_host_defaults),
     Feature(DISCONNECT_TIMEOUTS, "--disconnect-timeout", on_masters=True, needs_worker=_has_disconnect_timeout),
     Feature(SCHEDULES, "schedules", on_masters=True, needs_worker=None),
     Feature(BACKFILLS, "backfills, notifications and date formats", on_masters=True, needs_worker=None),
-    Feature(NATIVE, "--native", on_masters=True, needs_worker=_is_native),
+    Feature(NATIVE, "--native", on_masters=True, needs_worker=_uses_native_engine),
 )
 MASTER_FEATURES = tuple(feature.name for feature in FEATURES if feature.on_masters)
 WORKER_FEATURES = tuple(feature.name for feature in FEATURES if feature.needs_worker)
 LABELS = {feature.name: feature.label for feature in FEATURES}
 
 
-def required_of_worker(description: DriverDescription) -> str:
+def required_worker_feature(description: DriverDescription) -> str:
     """Return the newest feature that a driver's worker must support, or ""."""
     for feature in reversed(FEATURES):
         if feature.needs_worker and feature.needs_worker(description):
@@ -91,6 +91,6 @@ def required_of_worker(description: DriverDescription) -> str:
     return ""
 
 
-def of_worker(without: str = "") -> tuple[str, ...]:
+def announced_worker_features(without: str = "") -> tuple[str, ...]:
     """Return the features that a worker announces. If its host cannot provide the feature `without`, the later features are omitted too."""
     return WORKER_FEATURES[: WORKER_FEATURES.index(without)] if without else WORKER_FEATURES

@@ -48,45 +48,47 @@ class JobProgress:
     truncated: bool = False
 
     @property
-    def running(self) -> list[Stage]:
+    def running_stages(self) -> list[Stage]:
         """The running stages."""
         return [stage for stage in self.stages if stage.status == "ACTIVE"]
 
     @property
-    def tasks(self) -> int:
+    def running_stage_task_count(self) -> int:
         """The number of tasks in the running stages."""
-        return sum(stage.tasks for stage in self.running)
+        return sum(stage.tasks for stage in self.running_stages)
 
     @property
-    def finished_tasks(self) -> int:
+    def finished_task_count(self) -> int:
         """The number of finished tasks in the running stages."""
-        return sum(stage.finished_tasks for stage in self.running)
+        return sum(stage.finished_tasks for stage in self.running_stages)
 
     @property
-    def failed_tasks(self) -> int:
+    def failed_task_count(self) -> int:
         """The number of failed task attempts in the running stages."""
-        return sum(stage.failed_tasks for stage in self.running)
+        return sum(stage.failed_tasks for stage in self.running_stages)
 
     @property
-    def brief(self) -> str:
+    def short_progress_text(self) -> str:
         """The totals, for a table cell."""
         executors = _format_count(self.executors, "executor")
-        if not self.running:
+        if not self.running_stages:
             return executors
-        return f"{_format_tasks(self.finished_tasks, self.tasks, self.failed_tasks)}, {executors}"
+        return f"{_format_task_progress(self.finished_task_count, self.running_stage_task_count, self.failed_task_count)}, {executors}"
 
     @property
-    def summary(self) -> str:
+    def progress_summary_line(self) -> str:
         """One line about the running stages. A stage's name comes last, because a narrow terminal cuts the line."""
         executors = _format_count(self.executors, "executor")
-        running = self.running
+        running = self.running_stages
         if self.problem:
             return f"{executors}, stages unknown: {self.problem}"
         if self.pending or (self.truncated and not running):
             return executors
         if not running:
             return f"no running stage, {executors}"
-        parts = [f"stage {one.id}: {_format_tasks(one.finished_tasks, one.tasks, one.failed_tasks)}" for one in running[:SUMMARY_STAGES]]
+        parts = [
+            f"stage {one.id}: {_format_task_progress(one.finished_tasks, one.tasks, one.failed_tasks)}" for one in running[:SUMMARY_STAGES]
+        ]
         if len(running) > SUMMARY_STAGES:
             parts.append(_format_count(len(running) - SUMMARY_STAGES, "more stage"))
         parts.append(executors)
@@ -99,7 +101,7 @@ def _format_count(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
-def _format_tasks(finished: int, total: int, failed: int) -> str:
+def _format_task_progress(finished: int, total: int, failed: int) -> str:
     return f"{finished}/{total} tasks" + (f" ({failed} failed)" if failed else "")
 
 
@@ -147,7 +149,7 @@ def _parse_stage(fields: object) -> Stage:
     return Stage(
         id=_parse_count(fields.get("stageId")),
         attempt=_parse_count(fields.get("attemptId")),
-        name=_display_name(fields["name"]),
+        name=_stage_display_name(fields["name"]),
         status=fields["status"],
         tasks=tasks,
         # Unlike numCompleteTasks, this field counts a task once even if it has run again.
@@ -159,7 +161,7 @@ def _parse_stage(fields: object) -> Stage:
     )
 
 
-def _display_name(name: str) -> str:
+def _stage_display_name(name: str) -> str:
     """Return a short, printable name. PySpark's names, such as "collect at /srv/etl/main.py:7", lose their directory."""
     action, _, path = name.partition(" at /")
     if path:

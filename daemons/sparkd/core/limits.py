@@ -50,11 +50,11 @@ def admit_driver(cluster: ClusterState, driver: Driver, now: Now) -> str:
             f"The queue is full: {len(cluster.driver_queue)} drivers are queued, and {MAX_QUEUED_DRIVERS_KEY} is "
             f"{policy.max_queued_drivers}. Submit again after queued drivers have started, kill some of them, or raise the limit."
         )
-    limit = policy.max_store_bytes - _unused_reserve(cluster)
+    limit = policy.max_store_bytes - _unused_application_reserve(cluster)
     if cluster.usage.total + LARGEST_RECORD <= limit:
         return ""
-    size = record_size(driver)
-    return "" if _evict_history(cluster, limit - size, now) else _store_full(cluster, "driver", size)
+    size = record_size_bytes(driver)
+    return "" if _evict_history(cluster, limit - size, now) else _store_full_message(cluster, "driver", size)
 
 
 def admit_application(cluster: ClusterState, application: Application, now: Now) -> str:
@@ -62,24 +62,26 @@ def admit_application(cluster: ClusterState, application: Application, now: Now)
     limit = cluster.policy.max_store_bytes
     if cluster.usage.total + LARGEST_RECORD <= limit:
         return ""
-    size = record_size(application)
+    size = record_size_bytes(application)
     return (
-        "" if size <= _unused_reserve(cluster) or _evict_history(cluster, limit - size, now) else _store_full(cluster, "application", size)
+        ""
+        if size <= _unused_application_reserve(cluster) or _evict_history(cluster, limit - size, now)
+        else _store_full_message(cluster, "application", size)
     )
 
 
-def _unused_reserve(cluster: ClusterState) -> int:
+def _unused_application_reserve(cluster: ClusterState) -> int:
     return max(0, int(cluster.policy.max_store_bytes * APPLICATIONS_SHARE) - cluster.usage.by_category[Category.APPLICATIONS])
 
 
-def record_size(entity: Driver | Application | Schedule) -> int:
+def record_size_bytes(entity: Driver | Application | Schedule) -> int:
     """Return the bytes that an entity takes in the store."""
     return len(Write("", "", encode(entity)).body()) + HEADER_BYTES
 
 
-def _store_full(cluster: ClusterState, what: str, size: int) -> str:
+def _store_full_message(cluster: ClusterState, what: str, size: int) -> str:
     reserve = f", of which {APPLICATIONS_SHARE:.1%} are reserved for applications" if what == "driver" else ""
-    schedule_bytes = sum(cluster.usage.size("meta", schedule.id) for schedule in cluster.schedules.values())
+    schedule_bytes = sum(cluster.usage.record_size_bytes("meta", schedule.record_id) for schedule in cluster.schedules.values())
     schedules = f" Schedules take {schedule_bytes} bytes, which only `sparkd schedule delete` frees." if schedule_bytes else ""
     return (
         f"The state store is full: its records take {cluster.usage.total} bytes, this {what} needs {size}, and {MAX_STORE_BYTES_KEY} is "
@@ -99,12 +101,12 @@ def _evict_history(cluster: ClusterState, target: int, now: Now) -> bool:
         return False
     tolerated = cluster.policy.max_store_bytes - cluster.usage.total
     evicted: dict[str, list[str]] = {"driver": [], "application": []}
-    for count, (_, kind, entity_id) in enumerate(_eviction_order(cluster)):
+    for count, (_, kind, entity_id) in enumerate(_history_in_eviction_order(cluster)):
         # Stop at MAX_EVICTIONS so that one submission cannot block the leader for long. If the size limit was lowered a lot, the store
         # shrinks gradually over several submissions.
         if excess <= 0 or count == MAX_EVICTIONS:
             break
-        freed = cluster.usage.size(kind, entity_id)
+        freed = cluster.usage.record_size_bytes(kind, entity_id)
         driver = cluster.completed_drivers[entity_id] if kind == "driver" else None
         if driver is not None and now.wall_ms - driver.ended_ms < RECENT_MS and tolerated > 0:
             freed = freed - _drop_command_line(cluster, driver) if freed > RESULT_BYTES else 0
@@ -112,8 +114,8 @@ def _evict_history(cluster: ClusterState, target: int, now: Now) -> bool:
             evicted[kind].append(entity_id)
         excess -= freed
         tolerated += freed
-    cluster.forget_drivers(evicted["driver"])
-    cluster.forget_applications(evicted["application"])
+    cluster.evict_completed_drivers(evicted["driver"])
+    cluster.evict_completed_applications(evicted["application"])
     return True
 
 
@@ -121,11 +123,11 @@ def _drop_command_line(cluster: ClusterState, driver: Driver) -> int:
     """Shrink a completed driver's record, and return its new size."""
     old = driver.description
     driver.description = replace(old, argv=old.argv[:1], arguments=(), java_options=(), class_path=(), library_path=(), outputs=())
-    cluster.touch("driver", driver.id)
-    return record_size(driver)
+    cluster.mark_record_changed("driver", driver.id)
+    return record_size_bytes(driver)
 
 
-def _eviction_order(cluster: ClusterState) -> Iterator[tuple[int, str, str]]:
-    drivers = ((driver.end_order, "driver", driver.id) for driver in cluster.evictable.drivers())
+def _history_in_eviction_order(cluster: ClusterState) -> Iterator[tuple[int, str, str]]:
+    drivers = ((driver.end_order, "driver", driver.id) for driver in cluster.evictable.drivers_in_eviction_order())
     applications = ((app.end_order, "application", app.id) for app in cluster.completed_applications.values())
     return heapq.merge(drivers, applications)

@@ -22,53 +22,53 @@ CLOCK_DRIFT = 1.01
 KILL_MARGIN_S = 5.0
 
 
-def watch(cluster: ClusterState, worker_id: str, last_contact_s: float) -> None:
+def set_disconnect_timers(cluster: ClusterState, worker_id: str, last_contact_s: float) -> None:
     """Set the timers of a worker's attempts that have a disconnect timeout. No leader has echoed a heartbeat after `last_contact_s`."""
     for driver_id in sorted({*cluster.drivers_of.get(worker_id, ()), *cluster.unconfirmed_on.get(worker_id, ())}):
         driver = cluster.find_driver(driver_id)
         if driver is None or driver.description.disconnect_timeout_s is None:
             continue
         due_s = last_contact_s + CLOCK_DRIFT * driver.description.disconnect_timeout_s + KILL_MARGIN_S
-        for number, its_worker in driver.open_attempts.items():
+        for number, its_worker in driver.possibly_running_attempts.items():
             if its_worker == worker_id:
-                cluster.deadlines.set((attempts.DISCONNECT_TIMER, driver.id, number), due_s)
+                cluster.deadlines.set_deadline((attempts.DISCONNECT_TIMER, driver.id, number), due_s)
 
 
-def expire(cluster: ClusterState, driver_id: str, number: int, now: Now) -> None:
+def handle_disconnect_timeout(cluster: ClusterState, driver_id: str, number: int, now: Now) -> None:
     """Give up an attempt whose disconnect timeout has expired, unless its worker has returned."""
     driver = cluster.find_driver(driver_id)
-    if driver is None or driver.doubt or number not in attempts.lost(cluster, driver):
+    if driver is None or driver.doubt or number not in attempts.lost_attempt_numbers(cluster, driver):
         return
     description = driver.description
-    if not description.repeatable and number == driver.attempt and not driver.state.final:
+    if not description.reruns_after_disconnect_timeout and number == driver.attempt and not driver.state.is_final:
         driver.timed_out = True  # The disconnect timeout is at least as long as the timeout, whatever the masters' clocks show.
-    worker_id = driver.open_attempts[number]
+    worker_id = driver.possibly_running_attempts[number]
     cause = f"worker {worker_id} did not return within the disconnect timeout of {description.disconnect_timeout_s:.10g} s"
     drivers.give_up_attempt(cluster, driver, number, now, cause)
 
 
-def give_up(cluster: ClusterState, event: GiveUpLostAttempts, now: Now) -> None:
+def give_up_lost_attempts(cluster: ClusterState, event: GiveUpLostAttempts, now: Now) -> None:
     """Give up a driver's attempts on DEAD workers at a user's request. An attempt on any other worker continues."""
     driver = cluster.find_driver(event.driver_id)
     if driver is None:
-        cluster.effect(Answer(event.token, False, drivers.NO_SUCH_DRIVER.format(event.driver_id), event.driver_id))
+        cluster.queue_outgoing_message(Answer(event.token, False, drivers.NO_SUCH_DRIVER.format(event.driver_id), event.driver_id))
         return
     if driver.doubt:
         message = f"The state of {driver.id} is uncertain after a restore. {attempts.give_up_advice(driver)}"
-        cluster.effect(Answer(event.token, False, message, driver.id))
+        cluster.queue_outgoing_message(Answer(event.token, False, message, driver.id))
         return
-    numbers = attempts.lost(cluster, driver)
+    numbers = attempts.lost_attempt_numbers(cluster, driver)
     for number in numbers:
         drivers.give_up_attempt(cluster, driver, number, now, f"{event.by or 'a user'} gave up the attempt because its worker is DEAD")
     done = f"Gave up attempt {', '.join(map(str, numbers))} of {driver.id}" if numbers else f"{driver.id} has no attempt on a DEAD worker"
-    cluster.effect(Answer(event.token, True, f"{done}. {_outlook(cluster, driver)}", driver.id))
+    cluster.queue_outgoing_message(Answer(event.token, True, f"{done}. {_describe_driver_next_step(cluster, driver)}", driver.id))
 
 
-def _outlook(cluster: ClusterState, driver: Driver) -> str:
-    successors = [other.id for other in cluster.holders(driver) if other.number > driver.number]
+def _describe_driver_next_step(cluster: ClusterState, driver: Driver) -> str:
+    successors = [other.id for other in cluster.exclusive_name_holders(driver) if other.number > driver.number]
     if successors:
         return f"The waiting driver {successors[-1]} replaces it"
-    if driver.state.final:
+    if driver.state.is_final:
         return f"The driver is {driver.state}, and does not run again"
     if driver.state is DriverState.RELAUNCHING:
         return f"The job runs again as attempt {driver.attempt}"

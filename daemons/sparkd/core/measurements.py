@@ -11,7 +11,7 @@ from .state import ClusterState
 from .values import Notices, ProcessRef, ProcessReport, Usage
 
 
-def total(usages: Iterable[Usage | None]) -> Usage | None:
+def total_usage(usages: Iterable[Usage | None]) -> Usage | None:
     """Return the sums of the current values and CPU times, with the highest peaks of any one process. None if nothing was measured."""
     known = [usage for usage in usages if usage is not None]
     if not known:
@@ -26,27 +26,27 @@ def total(usages: Iterable[Usage | None]) -> Usage | None:
     )
 
 
-def of_driver(workers: Mapping[str, Worker], driver: Driver) -> Usage | None:
+def driver_usage(workers: Mapping[str, Worker], driver: Driver) -> Usage | None:
     """Return the usage of a driver's current or last attempt."""
     if driver.usage or not driver.worker_id:
         return driver.usage
-    return _sample(workers, driver.worker_id, driver.ref)
+    return _latest_usage_sample(workers, driver.worker_id, driver.process_ref)
 
 
-def notices(workers: Mapping[str, Worker], driver: Driver) -> Notices:
+def driver_notices(workers: Mapping[str, Worker], driver: Driver) -> Notices:
     """Return the notices of a driver's current or last attempt."""
-    usage = of_driver(workers, driver)
+    usage = driver_usage(workers, driver)
     return usage.notices if usage and usage.notices else Notices()
 
 
-def heap_warning(workers: Mapping[str, Worker], driver: Driver) -> str:
+def oversized_heap_warning(workers: Mapping[str, Worker], driver: Driver) -> str:
     """Return a warning if a driver's program chose a larger heap than the leader has reserved, or ""."""
-    usage = of_driver(workers, driver)
+    usage = driver_usage(workers, driver)
     if usage is None or not usage.oversized_heap_mb:
         return ""
     reserved_mb = driver.description.heap_mb or driver.description.memory_mb
     if driver.description.kind == "command":
-        needed_mb = memory_limits.limit_mb(usage.oversized_heap_mb, driver.description.cores, {})
+        needed_mb = memory_limits.process_memory_limit_mb(usage.oversized_heap_mb, driver.description.cores, {})
         return (
             f"The command started Spark with a heap of {usage.oversized_heap_mb} MiB, but only {reserved_mb} MiB were reserved, so it can "
             f"be killed for lack of memory. Submit it with --memory {needed_mb}m, or submit the program with --py or --jar."
@@ -57,28 +57,28 @@ def heap_warning(workers: Mapping[str, Worker], driver: Driver) -> str:
     )
 
 
-def of_executor(workers: Mapping[str, Worker], app_id: str, executor: Executor | EndedExecutor) -> Usage | None:
+def executor_usage(workers: Mapping[str, Worker], app_id: str, executor: Executor | EndedExecutor) -> Usage | None:
     """Return an executor's usage."""
     final = executor.usage if isinstance(executor, EndedExecutor) else None
-    return final or _sample(workers, executor.worker_id, ProcessRef("executor", app_id, executor.id))
+    return final or _latest_usage_sample(workers, executor.worker_id, ProcessRef("executor", app_id, executor.id))
 
 
-def of_application(workers: Mapping[str, Worker], application: Application) -> Usage | None:
-    """Return the `total` of an application's running and terminated executors."""
-    return total((application.usage, *(of_executor(workers, application.id, one) for one in application.executors.values())))
+def application_usage(workers: Mapping[str, Worker], application: Application) -> Usage | None:
+    """Return the `total_usage` of an application's running and terminated executors."""
+    return total_usage((application.usage, *(executor_usage(workers, application.id, one) for one in application.executors.values())))
 
 
-def executor_limit_mb(application: Application) -> int | None:
+def executor_memory_limit_mb(application: Application) -> int | None:
     """Return the memory of an application's largest executor. None if it has had no executor, or has several resource profiles."""
     cores = [executor.cores for executor in application.executors.values()] + [ended.cores for ended in application.ended_executors]
     if not cores or len(application.profiles) > 1:
         return None
-    return memory_limits.executor_mb(application.shrunk or application.description.profile, max(1, *cores))
+    return memory_limits.executor_memory_mb(application.shrunk or application.description.profile, max(1, *cores))
 
 
-def checkpoint_warning(workers: Mapping[str, Worker], application: Application) -> str:
+def unshared_checkpoint_warning(workers: Mapping[str, Worker], application: Application) -> str:
     """Return a warning if an application's stream keeps state in a checkpoint that is not shared, or ""."""
-    usage = of_application(workers, application)
+    usage = application_usage(workers, application)
     if usage is None or not usage.unshared_state:
         return ""
     return (
@@ -88,11 +88,11 @@ def checkpoint_warning(workers: Mapping[str, Worker], application: Application) 
     )
 
 
-def _sample(workers: Mapping[str, Worker], worker_id: str, ref: ProcessRef) -> Usage | None:
+def _latest_usage_sample(workers: Mapping[str, Worker], worker_id: str, ref: ProcessRef) -> Usage | None:
     return workers[worker_id].samples.get(ref) if worker_id in workers else None
 
 
-def record_executor(cluster: ClusterState, process: ProcessReport, was_running: bool) -> None:
+def record_final_executor_usage(cluster: ClusterState, process: ProcessReport, was_running: bool) -> None:
     """Add an exited executor's usage to its application, which has often finished already. A repeated report is ignored."""
     application = cluster.find_application(process.ref.owner)
     if application is None or process.usage is None:
@@ -102,5 +102,5 @@ def record_executor(cluster: ClusterState, process: ProcessReport, was_running: 
         application.ended_executors = tuple(
             replace(one, usage=process.usage) if one is listed else one for one in application.ended_executors
         )
-        application.usage = total((application.usage, process.usage))
-        cluster.touch("application", application.id)
+        application.usage = total_usage((application.usage, process.usage))
+        cluster.mark_record_changed("application", application.id)

@@ -23,7 +23,7 @@ CONNECT_USER = "spark-connect"
 ANY_QUEUE = "*"
 #: The entries of `User.grants`. Both services show the work of all users.
 HISTORY, CONNECT = "history", "connect"
-#: Separates the owner from the key in a result of `scoped`.
+#: Separates the owner from the key in a result of `scope_key_to_owner`.
 SCOPE = "\t"
 
 
@@ -76,40 +76,40 @@ def may_submit(client: Client) -> bool:
     return client.role in (Role.SUBMITTER, Role.OPERATOR)
 
 
-def may_read_all(client: Client) -> bool:
+def may_read_all_work(client: Client) -> bool:
     """Return whether a client may read the work of all users."""
     return client.role in (Role.VIEWER, Role.OPERATOR)
 
 
-def may_read(client: Client, owner: str) -> bool:
+def may_read_work(client: Client, owner: str) -> bool:
     """Return whether a client may see work that belongs to `owner`, with its logs and its web UI."""
-    return may_read_all(client) or may_operate(client, owner)
+    return may_read_all_work(client) or may_kill_or_pause_work(client, owner)
 
 
-def may_operate(client: Client, owner: str) -> bool:
+def may_kill_or_pause_work(client: Client, owner: str) -> bool:
     """Return whether a client may kill work that belongs to `owner`, and run, pause and resume that user's schedules."""
-    return may_change(client, owner) or _manages(client, owner)
+    return may_change_work(client, owner) or _manages_owner(client, owner)
 
 
-def may_change(client: Client, owner: str) -> bool:
+def may_change_work(client: Client, owner: str) -> bool:
     """Return whether a client may change or delete work that belongs to `owner`, and read its arguments, settings and files."""
-    return may_administer(client) or _owns(client, owner)
+    return may_administer(client) or _is_owner(client, owner)
 
 
-def may_read_history(client: Client, user: User | None) -> bool:
+def may_open_history_server(client: Client, user: User | None) -> bool:
     """Return whether a client may open the history server. `user` is the client's entry in the users file."""
-    return may_read_all(client) or (user is not None and HISTORY in user.grants)
+    return may_read_all_work(client) or (user is not None and HISTORY in user.grants)
 
 
-def _owns(client: Client, owner: str) -> bool:
+def _is_owner(client: Client, owner: str) -> bool:
     return client.role is Role.SUBMITTER and bool(owner) and client.name == owner
 
 
-def _manages(client: Client, owner: str) -> bool:
+def _manages_owner(client: Client, owner: str) -> bool:
     return client.role is Role.SUBMITTER and bool(owner) and owner in client.manages
 
 
-def queue_for(user: User, chosen: str) -> str | None:
+def select_allowed_queue(user: User, chosen: str) -> str | None:
     """Return the queue for a user's work, or None if the user may not use the `chosen` queue.
 
     If no queue was chosen, the result is "" for a user who may use the default queue, and otherwise the user's first queue.
@@ -124,35 +124,35 @@ class Denied(Exception):
     """A user may not run this work. The message is shown to the user."""
 
 
-def admit(users: Mapping[str, User], owner: str, chosen: str) -> tuple[User, str]:
+def authorize_new_work(users: Mapping[str, User], owner: str, chosen: str) -> tuple[User, str]:
     """Return the user entry and the queue for new work of `owner`, who chose the queue `chosen`. Raises Denied."""
     user = users.get(owner)
     if user is None and owner == SHARED_USER:
         raise Denied("the user 'shared' may not run work, because spark_shared_secret_enabled is false; submit as a listed user")
     if user is None or not user.secret or not may_submit(user):
         raise Denied(f"the user {owner!r} may not run work; an administrator must give this user the role submitter in spark_web_users")
-    queue = queue_for(user, chosen)
+    queue = select_allowed_queue(user, chosen)
     if queue is None:
         allowed = ", ".join(user.queues or (DEFAULT_QUEUE,))
         raise Denied(f"the user {owner!r} may not use the queue {chosen[:80]!r}; set {QUEUE_PROPERTY} or --queue to one of: {allowed}")
     return user, queue
 
 
-def runs_as(owner: str) -> str:
+def run_as_user_name(owner: str) -> str:
     """Return the name of the user whose account and secret run the work of `owner`."""
     # Stored by 0.2.0 or earlier: work without an owner. A cluster without separate users also stores none.
     return owner or SHARED_USER
 
 
-def scoped(owner: str, key: str) -> str:
+def scope_key_to_owner(owner: str, key: str) -> str:
     """Return a form of a request id or a driver's address that cannot equal any key of another user.
 
     Clients choose these keys, but cannot use the separator in them.
     """
-    return key if not key or runs_as(owner) == SHARED_USER else f"{owner}{SCOPE}{key}"
+    return key if not key or run_as_user_name(owner) == SHARED_USER else f"{owner}{SCOPE}{key}"
 
 
-def folded(name: str) -> str:
+def normalize_email_case(name: str) -> str:
     """Return the form in which names are compared: an e-mail address in ASCII lower case, and any other name unchanged.
 
     Unicode's rules would equate different addresses, because they turn the Kelvin sign into k.

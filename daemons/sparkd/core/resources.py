@@ -33,14 +33,14 @@ class Request(NamedTuple):
     computed: ComputedExecutor | None = None  # the full size of `executor`, so that equal requests also shrink equally
 
     @property
-    def size(self) -> Size:
+    def cores_and_memory(self) -> Size:
         """The process's cores and memory."""
         return Size(self.cores, self.memory_mb)
 
     @property
     def size_with_executor(self) -> Size:
         """The cores and memory of the process and of `executor` together."""
-        return self.size if self.executor is None else self.size.plus(self.executor.size)
+        return self.cores_and_memory if self.executor is None else self.cores_and_memory.add_size(self.executor.cores_and_memory)
 
 
 #: A process's requirements: cores, MiB, Spark minor version ("" for any), and custom resources if it needs any.
@@ -53,32 +53,32 @@ MAX_BYTES = 64 * 1024
 MAX_KINDS, MAX_NAME, MAX_AMOUNT = 16, 64, 2**31 - 1
 
 
-def needs_of(amounts: Amounts) -> Needs:
+def to_hashable_amounts(amounts: Amounts) -> Needs:
     """Convert amounts to their hashable form."""
     return tuple(sorted((name, amount) for name, amount in amounts.items() if amount > 0)) if amounts else ()
 
 
-def shape_of(cores: int, memory_mb: int, line: str, needs: Needs) -> Shape:
+def build_requirements_tuple(cores: int, memory_mb: int, line: str, needs: Needs) -> Shape:
     """Combine a process's requirements into a Shape."""
     return (cores, memory_mb, line, needs) if needs else (cores, memory_mb, line)
 
 
-def request_of(shape: Shape, queue: str, executor: Request | None = None) -> Request:
+def build_resource_request(shape: Shape, queue: str, executor: Request | None = None) -> Request:
     """Add a queue, and optionally a driver's executor, to a process's requirements."""
     return Request(shape[0], shape[1], shape[2], shape[3] if len(shape) > 3 else (), queue, executor)
 
 
-def covers(free: Amounts, needs: Needs) -> bool:
+def has_enough_resources(free: Amounts, needs: Needs) -> bool:
     """Return whether the free amounts meet the requirements (ResourceUtils.resourcesMeetRequirements)."""
     return all(free.get(name, 0) >= amount for name, amount in needs)
 
 
-def times(free: Amounts, needs: Needs) -> int:
+def count_fitting_processes(free: Amounts, needs: Needs) -> int:
     """Return how many processes with these requirements fit into the free amounts. `needs` must not be empty."""
     return min(free.get(name, 0) // amount for name, amount in needs)
 
 
-def free(total: Addresses, held: Iterable[Addresses]) -> dict[str, tuple[str, ...]]:
+def free_resource_addresses(total: Addresses, held: Iterable[Addresses]) -> dict[str, tuple[str, ...]]:
     """Return the unassigned addresses, sorted as strings as in Spark."""
     taken: dict[str, set[str]] = {name: set() for name in total}
     for addresses in held:
@@ -87,27 +87,27 @@ def free(total: Addresses, held: Iterable[Addresses]) -> dict[str, tuple[str, ..
     return {name: tuple(sorted(set(addresses) - taken[name])) for name, addresses in total.items()}
 
 
-def used(total: Addresses, unused: Addresses) -> dict[str, tuple[str, ...]]:
+def used_resource_addresses(total: Addresses, unused: Addresses) -> dict[str, tuple[str, ...]]:
     """Return the addresses that are in use."""
     return {name: tuple(sorted(set(addresses) - set(unused[name]))) for name, addresses in total.items()}
 
 
-def share(some: Addresses, others: Addresses) -> bool:
+def have_common_address(some: Addresses, others: Addresses) -> bool:
     """Return whether the two assignments have an address in common."""
     return any(not set(addresses).isdisjoint(others.get(name, ())) for name, addresses in some.items())
 
 
-def counted(addresses: Addresses) -> dict[str, int]:
+def count_addresses(addresses: Addresses) -> dict[str, int]:
     """Return the number of addresses of each resource."""
     return {name: len(some) for name, some in addresses.items()}
 
 
-def first(unused: Addresses, amounts: Amounts) -> dict[str, tuple[str, ...]]:
+def choose_first_free_addresses(unused: Addresses, amounts: Amounts) -> dict[str, tuple[str, ...]]:
     """Choose the first unused addresses for a process. `unused` must cover `amounts`."""
     return {name: unused[name][:amount] for name, amount in amounts.items() if amount > 0}
 
 
-def unfit(amounts: Amounts) -> str:
+def validate_resource_amounts(amounts: Amounts) -> str:
     """Validate a resource request. Return the error message, or "" if the request is valid."""
     if len(amounts) > MAX_KINDS:
         return f"{len(amounts)} types of custom resources were requested; the limit is {MAX_KINDS}"
@@ -119,17 +119,17 @@ def unfit(amounts: Amounts) -> str:
     return ""
 
 
-def in_words(needs: Needs) -> str:
+def format_resource_amounts(needs: Needs) -> str:
     """Format requirements as "2 gpu, 1 fpga" (StandaloneResourceUtils.formatResourceRequirements)."""
     return ", ".join(f"{amount} {name}" for name, amount in needs)
 
 
-def named(addresses: Addresses) -> str:
+def format_resource_addresses(addresses: Addresses) -> str:
     """Format addresses as "gpu: [0, 1], fpga: [f1]" (StandaloneResourceUtils.formatResourcesAddresses)."""
     return ", ".join(f"{name}: [{', '.join(some)}]" for name, some in addresses.items())
 
 
-def asked_by(properties: Mapping[str, str]) -> dict[str, int]:
+def parse_driver_resources(properties: Mapping[str, str]) -> dict[str, int]:
     """Parse a driver's resource requests, such as spark.driver.resource.gpu.amount=2. Raises ValueError that names the invalid key.
 
     Source: ResourceUtils.parseResourceRequirements.

@@ -31,7 +31,7 @@ class SigningKey:
     end_s: int | None = None
 
 
-def as_revocations(history: Sequence[SigningKey]) -> list[Revocation]:
+def to_revocations(history: Sequence[SigningKey]) -> list[Revocation]:
     """Return a record for each retired key. `at_ms` is the current key's version.
 
     The end of the overlap is part of the name, so a record with a later end never replaces a record with an earlier end.
@@ -40,7 +40,7 @@ def as_revocations(history: Sequence[SigningKey]) -> list[Revocation]:
     return [Revocation(KIND, f"{key.id} {key.end_s}", version) for key in history if key.end_s is not None]
 
 
-def expiry_times(known: Iterable[Revocation], history: Sequence[SigningKey]) -> dict[str, float]:
+def key_expiry_times(known: Iterable[Revocation], history: Sequence[SigningKey]) -> dict[str, float]:
     """Return the Unix time at which each retired key expires, by fingerprint.
 
     A record does not apply to a key that site.yml has installed again since, from the inventory or from a backup.

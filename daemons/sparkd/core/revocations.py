@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from .ownership import folded
+from .ownership import normalize_email_case
 
 #: The prefix of a revocation's record id. The record kind is "meta".
 PREFIX = "revoked-"
@@ -30,9 +30,9 @@ class Revocation:
     keys: tuple[str, ...] = ()
 
     @property
-    def id(self) -> str:
+    def record_id(self) -> str:
         """The record id."""
-        return record_id(self.kind, self.name)
+        return revocation_record_id(self.kind, self.name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class Credential:
     exact: bool = False  # The subject keeps its case, even if it is an address.
 
 
-def record_id(kind: str, name: str) -> str:
+def revocation_record_id(kind: str, name: str) -> str:
     """Return the id under which a revocation is stored."""
     return PREFIX + fingerprint(f"{kind}:{name}".encode(errors="replace"))
 
@@ -60,33 +60,33 @@ def fingerprint(value: bytes) -> str:
     return hashlib.sha256(value).hexdigest()[:24]
 
 
-def of_subject(known: Mapping[str, Revocation], subject: str, exact: bool = False) -> list[Revocation]:
+def find_subject_revocations(known: Mapping[str, Revocation], subject: str, exact: bool = False) -> list[Revocation]:
     """Return the revocations of a subject. An address needs a search, because a record id depends on the spelling that was revoked."""
     if exact or "@" not in subject:
-        return list(filter(None, [known.get(record_id("subject", subject))]))
-    address = folded(subject)
-    return [one for one in known.values() if one.kind == "subject" and folded(one.name) == address]
+        return list(filter(None, [known.get(revocation_record_id("subject", subject))]))
+    address = normalize_email_case(subject)
+    return [one for one in known.values() if one.kind == "subject" and normalize_email_case(one.name) == address]
 
 
 def is_revoked(known: Mapping[str, Revocation], credential: Credential) -> bool:
     """Return whether one of the `known` revocations covers a credential."""
     if not known:
         return False
-    by_name = of_subject(known, credential.subject, credential.exact)
-    if credential.kind == "session" and (logout := known.get(record_id("user", credential.subject))):
+    by_name = find_subject_revocations(known, credential.subject, credential.exact)
+    if credential.kind == "session" and (logout := known.get(revocation_record_id("user", credential.subject))):
         by_name.append(logout)
-    return record_id(credential.kind, credential.id) in known or any(
+    return revocation_record_id(credential.kind, credential.id) in known or any(
         credential.key_id in one.keys if credential.issued_ms is None else credential.issued_ms <= one.at_ms for one in by_name
     )
 
 
-def merge(known: dict[str, Revocation], others: Iterable[Revocation], now_ms: int) -> list[str]:
+def merge_revocations(known: dict[str, Revocation], others: Iterable[Revocation], now_ms: int) -> list[str]:
     """Add the `others` that are newer to `known`, and remove the expired revocations. Return the ids that changed."""
-    changed = [one.id for one in known.values() if 0 < one.until_ms < now_ms]
+    changed = [one.record_id for one in known.values() if 0 < one.until_ms < now_ms]
     for expired in changed:
         del known[expired]
     for one in others:
-        if not 0 < one.until_ms < now_ms and (one.id not in known or known[one.id].at_ms < one.at_ms):
-            known[one.id] = one
-            changed.append(one.id)
+        if not 0 < one.until_ms < now_ms and (one.record_id not in known or known[one.record_id].at_ms < one.at_ms):
+            known[one.record_id] = one
+            changed.append(one.record_id)
     return changed

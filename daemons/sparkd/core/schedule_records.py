@@ -15,7 +15,7 @@ from .values import SCHEDULE_VARIABLE, DriverDescription, Json, Upload
 PREFIX = "schedule-"
 #: The prefix of the request ids of a schedule's runs. Clients must not use it.
 REQUEST_PREFIX = "schedule:"
-#: The result of `kind_of` for a schedule.
+#: The result of `effective_record_kind` for a schedule.
 KIND = "schedule"
 TIME_VARIABLE = "SPARKD_SCHEDULED_TIME"
 #: The client stores the project's commit in this variable, because a master of 0.7.0 would reject or drop a new field.
@@ -108,31 +108,31 @@ class Schedule:
     outbox: tuple[Result, ...] = ()
 
     @property
-    def id(self) -> str:
+    def record_id(self) -> str:
         """The record id."""
         return PREFIX + self.name
 
     @property
-    def files(self) -> dict[str, int]:
+    def upload_sizes_by_hash(self) -> dict[str, int]:
         """The size of each uploaded file, by hash."""
         return {upload.sha256: upload.size for upload in self.uploads}
 
     @property
-    def request_stem(self) -> str:
+    def request_id_prefix(self) -> str:
         """The part that the request ids of all occurrences share."""
         return f"{REQUEST_PREFIX}{self.name}:{self.series}"
 
-    def request_id(self, scheduled_s: int) -> str:
+    def occurrence_request_id(self, scheduled_s: int) -> str:
         """Return the request id of an occurrence. Every leader computes the same id, so the occurrence gets one driver."""
-        return f"{self.request_stem}-{scheduled_s}"
+        return f"{self.request_id_prefix}-{scheduled_s}"
 
-    def manual_request_id(self, request: str, index: int = 0) -> str:
+    def manual_run_request_id(self, request: str, index: int = 0) -> str:
         """Return the request id of the run at position `index` of one `sparkd schedule run`."""
         stem = f"{REQUEST_PREFIX}{self.name}:manual:{request}"
         return f"{stem}:{index}" if index else stem
 
 
-def name_problem(name: str) -> str:
+def validate_schedule_name(name: str) -> str:
     """Return why a schedule's name is invalid, or ""."""
     if _NAME.fullmatch(name):
         return ""
@@ -142,12 +142,12 @@ def name_problem(name: str) -> str:
     )
 
 
-def lasting_variables(description: DriverDescription) -> dict[str, str]:
+def variables_kept_after_completion(description: DriverDescription) -> dict[str, str]:
     """Return the variables that a completed driver keeps, so that a later leader can still add the run to its schedule's history."""
-    names = (SCHEDULE_VARIABLE, TIME_VARIABLE, COMMIT_VARIABLE) if description.is_scheduled else ()
+    names = (SCHEDULE_VARIABLE, TIME_VARIABLE, COMMIT_VARIABLE) if description.is_started_by_schedule else ()
     return {name: description.environment[name] for name in names if name in description.environment}
 
 
-def kind_of(record_kind: str, record_id: str) -> str:
+def effective_record_kind(record_kind: str, record_id: str) -> str:
     """Return a record's kind, or KIND for a schedule. Unlike other meta records, a schedule is work that must not be lost."""
     return KIND if record_kind == "meta" and record_id.startswith(PREFIX) else record_kind

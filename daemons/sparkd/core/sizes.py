@@ -57,15 +57,15 @@ class ProcessSize:
     overhead_mb: int
 
     @classmethod
-    def of(cls, properties: Mapping[str, str], kind: str) -> ProcessSize:
+    def from_properties(cls, properties: Mapping[str, str], kind: str) -> ProcessSize:
         """Return the size that Spark properties set for a "driver" or an "executor"."""
         return cls(
-            count(properties, f"spark.{kind}.cores"),
-            memory_limits.parse_mb(properties.get(f"spark.{kind}.memory", "")),
-            memory_limits.parse_mb(properties.get(f"spark.{kind}.memoryOverhead", "")),
+            parse_count_property(properties, f"spark.{kind}.cores"),
+            memory_limits.parse_memory_mb(properties.get(f"spark.{kind}.memory", "")),
+            memory_limits.parse_memory_mb(properties.get(f"spark.{kind}.memoryOverhead", "")),
         )
 
-    def changes(self, previous: ProcessSize, kind: str) -> dict[str, str]:
+    def changed_spark_properties(self, previous: ProcessSize, kind: str) -> dict[str, str]:
         """Return the Spark properties that turn the size `previous` into this size."""
         properties = {}
         if self.cores != previous.cores:
@@ -76,7 +76,7 @@ class ProcessSize:
             properties[f"spark.{kind}.memoryOverhead"] = f"{self.overhead_mb}m"
         return properties
 
-    def without(self, chosen: Collection[str], kind: str) -> ProcessSize:
+    def without_user_chosen_memory(self, chosen: Collection[str], kind: str) -> ProcessSize:
         """Return this size without the amounts of memory whose properties are in `chosen`."""
         return ProcessSize(
             self.cores,
@@ -109,7 +109,7 @@ class ComputedSizes:
     has_limits: bool
 
     @classmethod
-    def parse(cls, text: str) -> ComputedSizes | None:
+    def parse_sizes_property(cls, text: str) -> ComputedSizes | None:
         """Return the sizes in a value of PROPERTY, or None if the value is empty or invalid."""
         match = _FORMAT.fullmatch(text)
         if match is None:
@@ -126,7 +126,7 @@ class ComputedSizes:
             has_limits=match["limits"] == "1",
         )
 
-    def available_mb(self, cores: int) -> int:
+    def worker_memory_for_cores_mb(self, cores: int) -> int:
         """Return the memory of a worker that can run a process with this many cores."""
         return self.worker_mb if cores <= self.worker_cores else self.widest_worker_mb
 
@@ -138,20 +138,20 @@ class ComputedSizes:
         )
 
 
-def count(properties: Mapping[str, str], key: str) -> int:
+def parse_count_property(properties: Mapping[str, str], key: str) -> int:
     """Return the value of a property that is a count, or 0 if it is unset or invalid. Spark reports an invalid value later."""
     text = properties.get(key, "")
     return int(text) if re.fullmatch(r"\s*[0-9]{1,9}\s*", text, re.ASCII) else 0
 
 
-def cores_for_tasks(properties: Mapping[str, str]) -> dict[str, str]:
+def raise_cores_to_task_cpus(properties: Mapping[str, str]) -> dict[str, str]:
     """Return the property that raises a computed executor to the cores of one task, if needed. Spark rejects a smaller executor."""
-    if PROPERTY in properties and count(properties, TASK_CPUS) > count(properties, EXECUTOR_CORES):
+    if PROPERTY in properties and parse_count_property(properties, TASK_CPUS) > parse_count_property(properties, EXECUTOR_CORES):
         return {EXECUTOR_CORES: properties[TASK_CPUS]}
     return {}
 
 
-def _task_amount(properties: Mapping[str, str], key: str) -> float:
+def _task_resource_amount(properties: Mapping[str, str], key: str) -> float:
     """Return a task's amount of a resource, which can be a fraction. Return 0 if it is unset or invalid."""
     try:
         amount = float(properties.get(key, ""))
@@ -160,29 +160,29 @@ def _task_amount(properties: Mapping[str, str], key: str) -> float:
     return amount if 1 / UNLIMITED <= amount <= UNLIMITED else 0
 
 
-def task_cores(properties: Mapping[str, str]) -> int:
+def cores_per_task(properties: Mapping[str, str]) -> int:
     """Return the whole cores that one task needs."""
-    return math.ceil(_task_amount(properties, TASK_CPUS)) or 1
+    return math.ceil(_task_resource_amount(properties, TASK_CPUS)) or 1
 
 
-def executor_resources(properties: Mapping[str, str]) -> dict[str, int]:
+def executor_resource_amounts(properties: Mapping[str, str]) -> dict[str, int]:
     """Return an executor's amount of each custom resource."""
-    return {match[1]: count(properties, key) for key in properties if (match := _RESOURCE.fullmatch(key))}
+    return {match[1]: parse_count_property(properties, key) for key in properties if (match := _RESOURCE.fullmatch(key))}
 
 
-def cores_for_resources(computed: ComputedSizes, properties: Mapping[str, str]) -> int:
+def cores_for_custom_resources(computed: ComputedSizes, properties: Mapping[str, str]) -> int:
     """Return the cores for all tasks that an executor's custom resources allow, within a worker's cores. Return 0 without such tasks."""
     tasks = []
-    for name, amount in executor_resources(properties).items():
-        per_task = _task_amount(properties, f"spark.task.resource.{name}.amount")
+    for name, amount in executor_resource_amounts(properties).items():
+        per_task = _task_resource_amount(properties, f"spark.task.resource.{name}.amount")
         if per_task:
             # A task's fraction cannot span two addresses.
             tasks.append(amount * int(1 / per_task) if per_task < 1 else int(amount / per_task))
-    cores = task_cores(properties)
+    cores = cores_per_task(properties)
     return cores * min(*tasks, computed.worker_cores // cores) if tasks else 0
 
 
-def fit_executor(computed: ComputedSizes, requested: ProcessSize, core_limit: int, amounts: Mapping[str, int]) -> ProcessSize:
+def fit_executor_size(computed: ComputedSizes, requested: ProcessSize, core_limit: int, amounts: Mapping[str, int]) -> ProcessSize:
     """Return an executor that is within an application's core limit, and whose computed memory suits its other settings.
 
     `amounts` has the executor's other memory, as memory_limits.amounts_of returns it.
@@ -190,7 +190,7 @@ def fit_executor(computed: ComputedSizes, requested: ProcessSize, core_limit: in
     if requested.cores < 1 or requested.heap_mb < 1:
         return requested
     size = replace(requested, cores=core_limit) if 0 < core_limit < requested.cores else requested
-    fitted = _fit(computed.executor, size, computed.available_mb(size.cores), amounts)
+    fitted = _adapt_computed_memory(computed.executor, size, computed.worker_memory_for_cores_mb(size.cores), amounts)
     has_computed_overhead = 0 < size.overhead_mb == computed.executor.overhead_mb
     has_one_executor = 0 < core_limit < 2 * size.cores
     if computed.has_limits and computed.executor.heap_mb and has_computed_overhead and not has_one_executor:
@@ -203,16 +203,18 @@ def _take_heap_from_overhead(computed: ComputedSizes, size: ProcessSize, amounts
 
     If less than Spark's usual overhead would remain, the job loses executors anyway, and Python keeps the whole overhead.
     """
-    usual = _fit(computed.executor, replace(computed.executor, cores=size.cores), computed.available_mb(size.cores), amounts)
+    usual = _adapt_computed_memory(
+        computed.executor, replace(computed.executor, cores=size.cores), computed.worker_memory_for_cores_mb(size.cores), amounts
+    )
     remaining_mb = usual.heap_mb + usual.overhead_mb - size.heap_mb
     if memory_limits.default_overhead_mb(size.heap_mb) <= remaining_mb < size.overhead_mb:
         return replace(size, overhead_mb=remaining_mb)
     return size
 
 
-def _fit(default: ProcessSize, size: ProcessSize, worker_mb: int, amounts: Mapping[str, int]) -> ProcessSize:
+def _adapt_computed_memory(default: ProcessSize, size: ProcessSize, worker_mb: int, amounts: Mapping[str, int]) -> ProcessSize:
     """Adapt those parts of a process's memory that equal the default."""
-    available_mb = worker_mb - memory_limits.other_memory_mb(size.cores, amounts)
+    available_mb = worker_mb - memory_limits.off_heap_and_python_mb(size.cores, amounts)
     has_computed_overhead = 0 < size.overhead_mb == default.overhead_mb
     if size.heap_mb == default.heap_mb:
         overhead_mb = size.overhead_mb
@@ -238,60 +240,69 @@ def _scaled_overhead_mb(default: ProcessSize, size: ProcessSize, fitting_mb: int
     return max(min(int(default.overhead_mb * scale), fitting_mb), memory_limits.default_overhead_mb(size.heap_mb))
 
 
-def adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str | None]:
+def size_property_adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str | None]:
     """Return the properties that adapt the computed sizes to a submission. None removes a property.
 
     `submitted` has the keys that did not come from the cluster.
     """
-    computed = ComputedSizes.parse(properties.get(PROPERTY, ""))
-    executor = ProcessSize.of(properties, "executor")
-    driver = ProcessSize.of(properties, "driver")
+    computed = ComputedSizes.parse_sizes_property(properties.get(PROPERTY, ""))
+    executor = ProcessSize.from_properties(properties, "executor")
+    driver = ProcessSize.from_properties(properties, "driver")
     if computed is None or not (executor.cores and driver.cores and driver.heap_mb):
         return {}
     # spark-submit sends its copies of the defaults, including PROPERTY, as if the user had chosen them.
     chosen = set() if PROPERTY in submitted else set(submitted)
     # A submitted size is the user's choice even if it equals the computed size.
-    unchanged = chosen - executor.changes(computed.executor, "executor").keys() - driver.changes(computed.driver, "driver").keys()
-    chosen.update(executor.changes(computed.executor, "executor"))
+    unchanged = (
+        chosen
+        - executor.changed_spark_properties(computed.executor, "executor").keys()
+        - driver.changed_spark_properties(computed.driver, "driver").keys()
+    )
+    chosen.update(executor.changed_spark_properties(computed.executor, "executor"))
     computed = replace(
-        computed, executor=computed.executor.without(unchanged, "executor"), driver=computed.driver.without(unchanged, "driver")
+        computed,
+        executor=computed.executor.without_user_chosen_memory(unchanged, "executor"),
+        driver=computed.driver.without_user_chosen_memory(unchanged, "driver"),
     )
 
-    new_driver = _fit_driver(computed, driver, executor, properties)
+    new_driver = _fit_driver_memory(computed, driver, executor, properties)
     cores = executor.cores
     if computed.only_worker:
-        computed = _beside(computed, new_driver)
+        computed = _subtract_driver_from_worker(computed, new_driver)
         cores = min(cores, computed.worker_cores)
     if CHOSEN_CORES_PROPERTY not in properties:
-        cores = max(cores, cores_for_resources(computed, properties))
+        cores = max(cores, cores_for_custom_resources(computed, properties))
     # Spark rejects an executor with fewer cores than one task needs.
-    cores = executor.cores if EXECUTOR_CORES in chosen else max(cores, count(properties, TASK_CPUS))
-    amounts = memory_limits.amounts_of(properties, "executor")
-    new_executor = fit_executor(computed, replace(executor, cores=cores), count(properties, "spark.cores.max"), amounts)
+    cores = executor.cores if EXECUTOR_CORES in chosen else max(cores, parse_count_property(properties, TASK_CPUS))
+    amounts = memory_limits.parse_non_heap_amounts(properties, "executor")
+    new_executor = fit_executor_size(computed, replace(executor, cores=cores), parse_count_property(properties, "spark.cores.max"), amounts)
 
-    changes: dict[str, str | None] = {**new_executor.changes(executor, "executor"), **new_driver.changes(driver, "driver")}
-    if PARALLELISM not in chosen and 0 < computed.parallelism == count(properties, PARALLELISM):
-        changes[PARALLELISM] = _parallelism(properties, computed.parallelism)
+    changes: dict[str, str | None] = {
+        **new_executor.changed_spark_properties(executor, "executor"),
+        **new_driver.changed_spark_properties(driver, "driver"),
+    }
+    if PARALLELISM not in chosen and 0 < computed.parallelism == parse_count_property(properties, PARALLELISM):
+        changes[PARALLELISM] = _default_parallelism(properties, computed.parallelism)
     # The program can change the sizes again, so the adapted values become the computed ones.
-    changes[PROPERTY] = str(replace(computed, executor=new_executor.without(chosen, "executor")))
+    changes[PROPERTY] = str(replace(computed, executor=new_executor.without_user_chosen_memory(chosen, "executor")))
     if EXECUTOR_CORES in chosen:
         changes[CHOSEN_CORES_PROPERTY] = "1"
     return {key: value for key, value in changes.items() if value != properties.get(key)}
 
 
-def native_memory(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str]:
+def native_off_heap_properties(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str]:
     """Return the properties that give a native job off-heap memory. A computed heap shrinks by that amount, so the same executors fit.
 
-    `properties` has the result of `adjustments`. `submitted` has the keys that did not come from the cluster.
+    `properties` has the result of `size_property_adjustments`. `submitted` has the keys that did not come from the cluster.
     """
     changes = {} if OFF_HEAP_ENABLED in properties else {OFF_HEAP_ENABLED: "true"}
-    kind = "driver" if _is_local(properties) else "executor"
+    kind = "driver" if _has_local_master(properties) else "executor"
     heap_key = f"spark.{kind}.memory"
-    heap_mb = ProcessSize.of(properties, kind).heap_mb
+    heap_mb = ProcessSize.from_properties(properties, kind).heap_mb
     if OFF_HEAP_SIZE in properties or not heap_mb:
         return changes
     off_heap_mb = int(heap_mb * NATIVE_SHARE)
-    computed = ComputedSizes.parse(properties.get(PROPERTY, ""))
+    computed = ComputedSizes.parse_sizes_property(properties.get(PROPERTY, ""))
     if computed and _is_computed_heap(computed, kind, heap_mb, submitted):
         remaining_mb = max(heap_mb - off_heap_mb, min(heap_mb, MIN_HEAP_MB))
         off_heap_mb = heap_mb - remaining_mb
@@ -308,47 +319,47 @@ def _is_computed_heap(computed: ComputedSizes, kind: str, heap_mb: int, submitte
     return bool(computed.driver.heap_mb) and "spark.driver.memory" not in submitted
 
 
-def _fit_driver(computed: ComputedSizes, driver: ProcessSize, executor: ProcessSize, properties: Mapping[str, str]) -> ProcessSize:
+def _fit_driver_memory(computed: ComputedSizes, driver: ProcessSize, executor: ProcessSize, properties: Mapping[str, str]) -> ProcessSize:
     """Adapt a driver's computed memory. It scales with the cores only if the tasks run in the driver."""
     default = computed.driver
-    amounts = memory_limits.amounts_of(properties, "driver")
-    available_mb = computed.available_mb(driver.cores)
-    if _is_local(properties):
+    amounts = memory_limits.parse_non_heap_amounts(properties, "driver")
+    available_mb = computed.worker_memory_for_cores_mb(driver.cores)
+    if _has_local_master(properties):
         # The default memory is already a worker's share for several cores. Scaling it earlier would let a few cores fill the worker.
-        covered_cores = math.ceil(computed.worker_cores * _occupied_mb(computed, default) / max(1, computed.worker_mb))
+        covered_cores = math.ceil(computed.worker_cores * _occupied_worker_memory_mb(computed, default) / max(1, computed.worker_mb))
         default = replace(default, cores=min(driver.cores, max(default.cores, covered_cores)))
-        return _fit(default, driver, available_mb, amounts)
+        return _adapt_computed_memory(default, driver, available_mb, amounts)
     amounts.pop(memory_limits.OFF_HEAP, None)
     if computed.only_worker and executor.heap_mb != computed.executor.heap_mb:
         # The executor's heap was chosen and cannot shrink. Its computed overhead can.
         overhead_mb = 0 if executor.overhead_mb == computed.executor.overhead_mb else executor.overhead_mb
-        available_mb -= _occupied_mb(computed, replace(executor, overhead_mb=overhead_mb))
-    return _fit(replace(default, cores=driver.cores), driver, available_mb, amounts)
+        available_mb -= _occupied_worker_memory_mb(computed, replace(executor, overhead_mb=overhead_mb))
+    return _adapt_computed_memory(replace(default, cores=driver.cores), driver, available_mb, amounts)
 
 
-def _occupied_mb(computed: ComputedSizes, size: ProcessSize) -> int:
+def _occupied_worker_memory_mb(computed: ComputedSizes, size: ProcessSize) -> int:
     """Return how much of a worker's memory a process takes."""
-    limit_mb = memory_limits.limit_mb(size.heap_mb, size.cores, {memory_limits.OVERHEAD: size.overhead_mb})
+    limit_mb = memory_limits.process_memory_limit_mb(size.heap_mb, size.cores, {memory_limits.OVERHEAD: size.overhead_mb})
     return limit_mb if computed.has_limits else max(limit_mb, math.ceil(size.heap_mb / HEAP_SHARE))
 
 
-def _beside(computed: ComputedSizes, driver: ProcessSize) -> ComputedSizes:
+def _subtract_driver_from_worker(computed: ComputedSizes, driver: ProcessSize) -> ComputedSizes:
     """Subtract a driver from the only worker."""
     return replace(
         computed,
         worker_cores=max(1, computed.worker_cores - driver.cores),
-        worker_mb=max(0, computed.worker_mb - _occupied_mb(computed, driver)),
+        worker_mb=max(0, computed.worker_mb - _occupied_worker_memory_mb(computed, driver)),
         only_worker=False,
     )
 
 
-def _is_local(properties: Mapping[str, str]) -> bool:
+def _has_local_master(properties: Mapping[str, str]) -> bool:
     return properties.get("spark.master", "").startswith("local")
 
 
-def _parallelism(properties: Mapping[str, str], cluster_cores: int) -> str | None:
+def _default_parallelism(properties: Mapping[str, str], cluster_cores: int) -> str | None:
     """Return a job's default parallelism, or None for a local master, for which Spark's own default is right."""
-    if _is_local(properties):
+    if _has_local_master(properties):
         return None
-    usable_cores = min(cluster_cores, count(properties, "spark.cores.max") or cluster_cores)
+    usable_cores = min(cluster_cores, parse_count_property(properties, "spark.cores.max") or cluster_cores)
     return str(max(MIN_PARALLELISM, usable_cores))

@@ -27,7 +27,7 @@ SLACK_MS = 60_000
 UNTIMED_MS = 3_600_000
 
 
-def mark_uncertain(records: Iterable[StoredRecord], made_ms: int, restored_ms: int, why: str) -> list[StoredRecord]:
+def prepare_records_for_restore(records: Iterable[StoredRecord], made_ms: int, restored_ms: int, why: str) -> list[StoredRecord]:
     """Prepare a snapshot's records for a restore: mark the active drivers as UNKNOWN, and increase the id counters.
 
     made_ms is the Unix time of the snapshot, and restored_ms is the current time. The leader later adopts processes that workers report
@@ -38,25 +38,25 @@ def mark_uncertain(records: Iterable[StoredRecord], made_ms: int, restored_ms: i
     for stored in records:
         record = stored.record
         match stored.kind:
-            case "driver" if not _is_final(record):
+            case "driver" if not _is_driver_record_final(record):
                 message = f"{why}: the driver may have started or finished since then"
                 record = {**record, "state": DriverState.UNKNOWN.value, "doubt": why, "message": message}
             case "application":
-                record = {**record, "next_executor": _number(record.get("next_executor")) + SKIPPED_NUMBERS}
+                record = {**record, "next_executor": _int_or_zero(record.get("next_executor")) + SKIPPED_NUMBERS}
             case "meta" if stored.id == "counters":
                 numbers = record
                 continue
         changed.append(replace(stored, record=record))
-    drivers, applications = (_number(numbers.get(name)) + SKIPPED_NUMBERS for name in ("drivers", "applications"))
+    drivers, applications = (_int_or_zero(numbers.get(name)) + SKIPPED_NUMBERS for name in ("drivers", "applications"))
     counters: Record = encode(Counters(drivers, applications, copied_ms=made_ms, restored_ms=restored_ms))
     return [StoredRecord("meta", "counters", counters), *changed]
 
 
-def _is_final(record: Record) -> bool:
-    return record.get("state") in [state.value for state in DriverState if state.final]
+def _is_driver_record_final(record: Record) -> bool:
+    return record.get("state") in [state.value for state in DriverState if state.is_final]
 
 
-def _number(value: Json) -> int:
+def _int_or_zero(value: Json) -> int:
     return value if isinstance(value, int) else 0
 
 
@@ -74,7 +74,7 @@ def executor_postdates_snapshot(cluster: ClusterState, process: ProcessReport, n
     return number not in application.executors and all(number != ended.id for ended in application.ended_executors)
 
 
-def in_doubt(cluster: ClusterState, process: ProcessReport, now: Now) -> bool:
+def may_postdate_restored_snapshot(cluster: ClusterState, process: ProcessReport, now: Now) -> bool:
     """Return whether a reported process may be valid although the restored snapshot has no matching record.
 
     If so, the caller must pass the worker's report to the scheduler instead of discarding it.
@@ -115,9 +115,9 @@ def adopt_driver(cluster: ClusterState, worker: Worker, process: ProcessReport, 
     )
     driver.resources = process.resources
     cluster.add_driver(driver)
-    cluster.assign(driver, worker)
-    cluster.touch("meta", "counters")
-    cluster.touch("driver", driver.id)
+    cluster.assign_driver_to_worker(driver, worker)
+    cluster.mark_record_changed("meta", "counters")
+    cluster.mark_record_changed("driver", driver.id)
     return driver
 
 
@@ -126,17 +126,19 @@ def adopt_executor(cluster: ClusterState, worker: Worker, process: ProcessReport
     application = cluster.applications[process.ref.owner]
     executor = Executor(application.id, process.ref.number, worker.id, 0, process.cores, process.memory_mb, launched_ms=process.started_ms)
     executor.resources = process.resources
-    application.attach(executor)
+    application.add_executor(executor)
     application.next_executor = max(application.next_executor, executor.id + 1)
     if application.state is not ApplicationState.UNKNOWN:
-        cluster.move_application(application, ApplicationEvent.GRANTED, now)
-    cluster.touch("application", application.id)
-    cluster.touch("executor", f"{application.id}.{executor.id}")
-    cluster.note(f"executor {executor.ref}", "-", executor.state, f"found on {worker.id}: it started after the restored snapshot")
+        cluster.transition_application(application, ApplicationEvent.GRANTED, now)
+    cluster.mark_record_changed("application", application.id)
+    cluster.mark_record_changed("executor", f"{application.id}.{executor.id}")
+    cluster.log_transition(
+        f"executor {executor.process_ref}", "-", executor.state, f"found on {worker.id}: it started after the restored snapshot"
+    )
     return executor
 
 
-def settle(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport) -> None:
+def resolve_uncertain_driver(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport) -> None:
     """Use a worker's report to resolve a driver whose state is uncertain after a snapshot restore.
 
     The report is ignored if it describes an earlier launch (attempt) of the driver than the stored one.
@@ -144,7 +146,7 @@ def settle(cluster: ClusterState, driver: Driver, worker: Worker, process: Proce
     if process.ref.number < driver.attempt:
         return
     if driver.worker_id != worker.id:
-        cluster.unassign(driver)
-        cluster.assign(driver, worker)
+        cluster.unassign_driver(driver)
+        cluster.assign_driver_to_worker(driver, worker)
     driver.attempt, driver.doubt = process.ref.number, ""
-    cluster.touch("driver", driver.id)
+    cluster.mark_record_changed("driver", driver.id)

@@ -37,7 +37,7 @@ class ApplicationState(StrEnum):
     UNKNOWN = "UNKNOWN"
 
     @property
-    def final(self) -> bool:
+    def is_final(self) -> bool:
         """Whether this is a terminal state."""
         return self in (ApplicationState.FINISHED, ApplicationState.FAILED, ApplicationState.KILLED)
 
@@ -59,12 +59,12 @@ class DriverState(StrEnum):
     ERROR = "ERROR"
 
     @property
-    def final(self) -> bool:
+    def is_final(self) -> bool:
         """Whether this is a terminal state."""
         return self in (DriverState.FINISHED, DriverState.KILLED, DriverState.FAILED, DriverState.ERROR)
 
     @property
-    def queued(self) -> bool:
+    def is_queued(self) -> bool:
         """Whether the driver is waiting to be assigned to a worker."""
         return self in (DriverState.SUBMITTED, DriverState.RELAUNCHING)
 
@@ -81,6 +81,6 @@ class ExecutorState(StrEnum):
     DECOMMISSIONED = "DECOMMISSIONED"
 
     @property
-    def final(self) -> bool:
+    def is_final(self) -> bool:
         """Whether this is a terminal state (ExecutorState.isFinished). A DECOMMISSIONED executor is still running."""
         return self in (ExecutorState.KILLED, ExecutorState.FAILED, ExecutorState.LOST, ExecutorState.EXITED)

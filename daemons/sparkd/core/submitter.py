@@ -16,28 +16,28 @@ HOSTS_SUBJECT = "submitters"
 NAME_LENGTH = 64
 
 
-def claimed_user(environment: Mapping[str, str]) -> str:
+def user_name_from_environment(environment: Mapping[str, str]) -> str:
     """Return the user name in the environment that spark-submit sends, or ""."""
     return next(filter(None, map(environment.get, ("SPARK_USER", "USER", "LOGNAME"))), "")
 
 
-def submitter(authenticated: str, claimed: str, address: str) -> str:
+def describe_submitter(authenticated: str, claimed: str, address: str) -> str:
     """Return the authenticated name, or else the client's claim marked as unverified, or else the client's address."""
     if authenticated and authenticated != SHARED_SUBJECT and not (authenticated == HOSTS_SUBJECT and claimed):
-        return _printable(authenticated)
-    return f"{_printable(claimed)} (unverified, from {address or 'an unknown address'})" if claimed else address
+        return _to_printable_name(authenticated)
+    return f"{_to_printable_name(claimed)} (unverified, from {address or 'an unknown address'})" if claimed else address
 
 
-def user_of(submitted_by: str) -> str:
-    """Return the name or address in a result of `submitter`, without the note that it is unverified."""
+def parse_submitter_name(submitted_by: str) -> str:
+    """Return the name or address in a result of `describe_submitter`, without the note that it is unverified."""
     return submitted_by.partition(" (unverified, ")[0]
 
 
 def user_of_driver(description: DriverDescription) -> str:
     """Return the user to whom a driver counts: its owner, or without separate users its submitter."""
-    return description.owner or user_of(description.submitted_by)
+    return description.owner or parse_submitter_name(description.submitted_by)
 
 
-def _printable(name: str) -> str:
+def _to_printable_name(name: str) -> str:
     shown = "".join(letter if letter.isprintable() else "?" for letter in name[:NAME_LENGTH])
     return shown if len(name) <= NAME_LENGTH else f"{shown}..."

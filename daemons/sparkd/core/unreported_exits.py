@@ -26,28 +26,28 @@ def executors_to_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
         if worker.state is not WorkerState.UNKNOWN:
             continue
         for ref in worker.occupied:
-            executor = applications.executor_at(cluster, ref, worker)
-            if executor is not None and _needs_check(cluster, executor, now):
+            executor = applications.find_executor_on_worker(cluster, ref, worker)
+            if executor is not None and _needs_liveness_check(cluster, executor, now):
                 executor_ids.setdefault(executor.app_id, []).append(executor.id)
     return executor_ids
 
 
-def replace_executor(cluster: ClusterState, event: ExecutorMissing, now: Now) -> None:
+def replace_missing_executor(cluster: ClusterState, event: ExecutorMissing, now: Now) -> None:
     """Mark an executor as lost, unless its worker has reconnected since the query."""
     application = cluster.applications.get(event.app_id)
     if application is None:
         return
     executor = application.executors.get(event.executor_id)
-    if executor is None or not _needs_check(cluster, executor, now):
+    if executor is None or not _needs_liveness_check(cluster, executor, now):
         return
     cause = f"worker {executor.worker_id} is disconnected, and the executor is not registered with its driver"
-    applications.lose_executor(cluster, application, executor, now, cause, keep_host_data=True)
+    applications.mark_executor_lost(cluster, application, executor, now, cause, keep_host_data=True)
     # A network partition can hide a running executor from both the leader and the driver.
-    attempts.await_executor(cluster, application, cluster.workers[executor.worker_id], executor.ref)
-    applications.sync_demands(cluster, application)
+    attempts.require_executor_exit_first(cluster, application, cluster.workers[executor.worker_id], executor.process_ref)
+    applications.sync_executor_demands(cluster, application)
 
 
-def _needs_check(cluster: ClusterState, executor: Executor, now: Now) -> bool:
+def _needs_liveness_check(cluster: ClusterState, executor: Executor, now: Now) -> bool:
     worker = cluster.workers.get(executor.worker_id)
     if worker is None or worker.state is not WorkerState.UNKNOWN or executor.state is not ExecutorState.RUNNING:
         return False

@@ -6,7 +6,7 @@ from enum import Enum, auto
 
 #: Bytes that the store adds to a record's JSON: a header with the kind, the id and a checksum.
 HEADER_BYTES = 160
-#: A record's size is converted to work units for the scheduler's budget (see `StoreUsage.work`). Encoding and storing this many bytes takes
+#: A record's size is converted to work units for the scheduler's budget (see `StoreUsage.record_rewrite_cost`). Encoding and storing this many bytes takes
 #: about as long as writing one small record.
 BYTES_PER_WORK_UNIT = 8 * 1024
 
@@ -27,27 +27,27 @@ class StoreUsage:
         self.by_category = dict.fromkeys(Category, 0)
         self._records: dict[tuple[str, str], tuple[Category, int]] = {}
 
-    def set(self, kind: str, record_id: str, body_bytes: int, completed: bool) -> None:
+    def set_record_size(self, kind: str, record_id: str, body_bytes: int, completed: bool) -> None:
         """Account for a record that was written. completed: the record belongs to the history."""
-        self.remove(kind, record_id)
+        self.remove_record_size(kind, record_id)
         category = Category.HISTORY if completed else Category.APPLICATIONS if kind in ("application", "executor") else Category.OTHER
         size = body_bytes + HEADER_BYTES
         self._records[kind, record_id] = category, size
         self.by_category[category] += size
         self.total += size
 
-    def remove(self, kind: str, record_id: str) -> None:
+    def remove_record_size(self, kind: str, record_id: str) -> None:
         """Account for a record that was deleted. An unknown record is ignored."""
         known = self._records.pop((kind, record_id), None)
         if known is not None:
             self.by_category[known[0]] -= known[1]
             self.total -= known[1]
 
-    def size(self, kind: str, record_id: str) -> int:
+    def record_size_bytes(self, kind: str, record_id: str) -> int:
         """Return the bytes of a record, or 0 if it is not stored."""
         known = self._records.get((kind, record_id))
         return known[1] if known is not None else 0
 
-    def work(self, kind: str, record_id: str) -> int:
+    def record_rewrite_cost(self, kind: str, record_id: str) -> int:
         """Return the cost of rewriting a record, in units of one small record."""
-        return 1 + self.size(kind, record_id) // BYTES_PER_WORK_UNIT
+        return 1 + self.record_size_bytes(kind, record_id) // BYTES_PER_WORK_UNIT

@@ -10,7 +10,7 @@ from .ownership import User
 KID_PREFIX = "user:"
 
 
-def user_key(signing_key: bytes, user: User) -> bytes:
+def derive_user_signing_key(signing_key: bytes, user: User) -> bytes:
     """Return the key that signs a user's tokens.
 
     It depends on the user's secret or salt, so the tokens expire with that value.

@@ -24,9 +24,9 @@ EXCLUDED = "processes failed to start on it"
 _WORD = re.compile(r"[^\s,;:()`.](?:[^\s,;:()`]*[^\s,;:()`.])?")
 
 
-def visible(cluster: Cluster, client: ownership.Client) -> Cluster:
+def cluster_view_for_client(cluster: Cluster, client: ownership.Client) -> Cluster:
     """Return the cluster itself if the client may read all work, and otherwise a view with its own and its managed users' work."""
-    return cluster if ownership.may_read_all(client) else _OwnWork(cluster, client)
+    return cluster if ownership.may_read_all_work(client) else _OwnWork(cluster, client)
 
 
 class _OwnWork(Cluster):
@@ -35,44 +35,44 @@ class _OwnWork(Cluster):
     def __init__(self, cluster: Cluster, client: ownership.Client) -> None:
         self.policy, self._all, self._client = cluster.policy, cluster, client
 
-    def _own(self, entity: E | None) -> E | None:
-        return entity if entity is not None and ownership.may_read(self._client, entity.description.owner) else None
+    def _entity_if_visible(self, entity: E | None) -> E | None:
+        return entity if entity is not None and ownership.may_read_work(self._client, entity.description.owner) else None
 
-    def _select(self, entities: Mapping[str, E]) -> dict[str, E]:
-        return {key: entity for key, entity in entities.items() if self._own(entity)}
+    def _select_visible_entities(self, entities: Mapping[str, E]) -> dict[str, E]:
+        return {key: entity for key, entity in entities.items() if self._entity_if_visible(entity)}
 
-    def driver(self, driver_id: str) -> Driver | None:
-        return self._own(self._all.driver(driver_id))
+    def find_driver(self, driver_id: str) -> Driver | None:
+        return self._entity_if_visible(self._all.find_driver(driver_id))
 
-    def application(self, app_id: str) -> Application | None:
-        return self._own(self._all.application(app_id))
+    def find_application(self, app_id: str) -> Application | None:
+        return self._entity_if_visible(self._all.find_application(app_id))
 
-    def shows(self, entity_id: str) -> bool:
-        return bool(self.driver(entity_id) or self.application(entity_id))
+    def is_entity_visible(self, entity_id: str) -> bool:
+        return bool(self.find_driver(entity_id) or self.find_application(entity_id))
 
     @property
     def drivers(self) -> Mapping[str, Driver]:
-        owners = {name for name in (self._client.name, *self._client.manages) if ownership.may_read(self._client, name)}
+        owners = {name for name in (self._client.name, *self._client.manages) if ownership.may_read_work(self._client, name)}
         if len(owners) == 1:
-            return self._all.drivers_owned_by(*owners)
-        drivers = [driver for owner in owners for driver in self._all.drivers_owned_by(owner).values()]
+            return self._all.active_drivers_of_owner(*owners)
+        drivers = [driver for owner in owners for driver in self._all.active_drivers_of_owner(owner).values()]
         return {driver.id: driver for driver in sorted(drivers, key=attrgetter("number"))}  # Paging relies on the submission order.
 
     @property
     def completed_drivers(self) -> Mapping[str, Driver]:
-        return self._select(self._all.completed_drivers)
+        return self._select_visible_entities(self._all.completed_drivers)
 
     @property
     def applications(self) -> Mapping[str, Application]:
-        return self._select(self._all.applications)
+        return self._select_visible_entities(self._all.applications)
 
     @property
     def completed_applications(self) -> Mapping[str, Application]:
-        return self._select(self._all.completed_applications)
+        return self._select_visible_entities(self._all.completed_applications)
 
     @property
     def schedules(self) -> Mapping[str, Schedule]:
-        return {name: schedule for name, schedule in self._all.schedules.items() if ownership.may_read(self._client, schedule.owner)}
+        return {name: schedule for name, schedule in self._all.schedules.items() if ownership.may_read_work(self._client, schedule.owner)}
 
     @cached_property
     def workers(self) -> Mapping[str, Worker]:
@@ -84,52 +84,56 @@ class _OwnWork(Cluster):
         return workers
 
     @property
-    def waiting_count(self) -> int:
-        return self._all.waiting_count
+    def queued_driver_count(self) -> int:
+        return self._all.queued_driver_count
 
     @property
     def last_event_ms(self) -> int:
         return self._all.last_event_ms
 
-    def applications_of(self, driver_id: str) -> tuple[Application, ...]:
-        return tuple(filter(self._own, self._all.applications_of(driver_id)))
+    def applications_of_driver(self, driver_id: str) -> tuple[Application, ...]:
+        return tuple(filter(self._entity_if_visible, self._all.applications_of_driver(driver_id)))
 
-    def reservations(self) -> tuple[waiting.ReservationStatus, ...]:
-        return tuple(one for one in self._all.reservations() if self.shows(one.owner))
+    def reservation_statuses(self) -> tuple[waiting.ReservationStatus, ...]:
+        return tuple(one for one in self._all.reservation_statuses() if self.is_entity_visible(one.owner))
 
-    def queues(self) -> tuple[waiting.QueueStatus, ...]:
-        return self._all.queues()
+    def queue_statuses(self) -> tuple[waiting.QueueStatus, ...]:
+        return self._all.queue_statuses()
 
-    def queue_of(self, entity: Driver | Application) -> str:
-        return self._all.queue_of(entity)
+    def effective_queue_name(self, entity: Driver | Application) -> str:
+        return self._all.effective_queue_name(entity)
 
     def waiting_reason(self, entity_id: str) -> str:
-        return self._all.waiting_reason(entity_id) if self.shows(entity_id) else ""
+        return self._all.waiting_reason(entity_id) if self.is_entity_visible(entity_id) else ""
 
-    def executor_shortage(self, application: Application) -> str:
-        return self._all.executor_shortage(application)
+    def describe_executor_shortage(self, application: Application) -> str:
+        return self._all.describe_executor_shortage(application)
 
-    def executor_warning(self, driver_id: str, started: Sequence[Application], shows: Callable[[str], bool] | None = None) -> str:
-        return self._all.executor_warning(driver_id, started, shows or self.shows) if self.shows(driver_id) else ""
+    def driver_executor_warning(self, driver_id: str, started: Sequence[Application], shows: Callable[[str], bool] | None = None) -> str:
+        return (
+            self._all.driver_executor_warning(driver_id, started, shows or self.is_entity_visible)
+            if self.is_entity_visible(driver_id)
+            else ""
+        )
 
-    def application_warning(self, application: Application, shows: Callable[[str], bool] | None = None) -> str:
-        return self._all.application_warning(application, shows or self.shows)
+    def application_executor_warning(self, application: Application, shows: Callable[[str], bool] | None = None) -> str:
+        return self._all.application_executor_warning(application, shows or self.is_entity_visible)
 
-    def size_warning(self, entity: Driver | Application, started: Sequence[Application]) -> str:
-        return self._all.size_warning(entity, started)
+    def oversized_job_warning(self, entity: Driver | Application, started: Sequence[Application]) -> str:
+        return self._all.oversized_job_warning(entity, started)
 
-    def heaps_mb(self, driver: Driver, started: Sequence[Application]) -> dict[str, int]:
-        return self._all.heaps_mb(driver, started)
+    def job_heap_sizes_mb(self, driver: Driver, started: Sequence[Application]) -> dict[str, int]:
+        return self._all.job_heap_sizes_mb(driver, started)
 
-    def explain(self, entity_id: str, ahead: int | None = None) -> tuple[str, ...]:
-        if self.shows(entity_id):
-            return tuple(map(self._without_others, self._all.explain(entity_id, ahead)))
-        return self._all.explain(entity_id)[:1] if entity_id in self.workers else ()
+    def explain_entity_state(self, entity_id: str, ahead: int | None = None) -> tuple[str, ...]:
+        if self.is_entity_visible(entity_id):
+            return tuple(map(self._redact_other_users_work, self._all.explain_entity_state(entity_id, ahead)))
+        return self._all.explain_entity_state(entity_id)[:1] if entity_id in self.workers else ()
 
-    def _without_others(self, sentence: str) -> str:
+    def _redact_other_users_work(self, sentence: str) -> str:
         """Cut a sentence at the colon that introduces the id of another user's work. Names always follow an id."""
         for word in _WORD.finditer(sentence):
-            if (self._all.driver(word[0]) or self._all.application(word[0])) and not self.shows(word[0]):
+            if (self._all.find_driver(word[0]) or self._all.find_application(word[0])) and not self.is_entity_visible(word[0]):
                 head = sentence[: word.start()].rpartition(": ")[0]
                 return f"{head}." if head and head.count("(") == head.count(")") else "Work of other users holds capacity."
             if (worker := self._all.workers.get(word[0])) and worker.aside is not None and worker.aside.why in sentence:

@@ -16,7 +16,7 @@ from collections.abc import Callable
 
 from aiohttp import StreamReader, web
 
-from ..util.admission import AdmissionPolicy, limit_reads
+from ..util.admission import AdmissionPolicy, set_max_read_size
 from .tls_listener import READ_BYTES
 
 #: A connection must be idle for this many seconds before it may be closed. Until then, a request or response may still be in transit.
@@ -38,7 +38,7 @@ _TOO_LARGE = (
 )
 
 
-def http_admission(minimum: int = 0) -> AdmissionPolicy:
+def create_admission_policy(minimum: int = 0) -> AdmissionPolicy:
     """Return an admission policy for HTTP servers that allows at least `minimum` connections."""
     return AdmissionPolicy(max(minimum, UNAUTHENTICATED_LIMIT), descriptors=2)  # A TLS handshake duplicates its socket.
 
@@ -50,47 +50,47 @@ class Connections:
         self, limit: int, clock: Callable[[], float] = time.monotonic, head_bytes: int = HEAD_BYTES, shared: AdmissionPolicy | None = None
     ) -> None:
         # A server with a higher limit expects larger bursts, so it gets its own policy.
-        self.admission = shared if shared is not None and limit <= UNAUTHENTICATED_LIMIT else http_admission(limit)
+        self.admission = shared if shared is not None and limit <= UNAUTHENTICATED_LIMIT else create_admission_policy(limit)
         self._limit, self._clock, self._head_bytes = limit, clock, head_bytes
         self._open: dict[web.RequestHandler, _Metered] = {}
         self._busy: set[web.RequestHandler] = set()
         self._idle: dict[web.RequestHandler, float] = {}  # The time when each authenticated connection became idle, oldest first.
 
-    def take(self, server: web.Server) -> asyncio.Protocol:
+    def create_connection_protocol(self, server: web.Server) -> asyncio.Protocol:
         """Return the protocol for a new connection."""
         return _Metered(self, server())
 
-    def begin(self, connection: web.RequestHandler, body: StreamReader | None = None) -> bool:
+    def try_mark_busy(self, connection: web.RequestHandler, body: StreamReader | None = None) -> bool:
         """Mark a connection as busy with an authenticated request. Return False if the limit is reached and no connection is idle."""
         known = self._idle.pop(connection, None) is not None or connection in self._busy
-        if not known and len(self._busy) + len(self._idle) >= self._limit and not self._close_one():
+        if not known and len(self._busy) + len(self._idle) >= self._limit and not self._close_oldest_idle_connection():
             return False
         self._busy.add(connection)
-        self.admission.remove(connection)
+        self.admission.untrack_connection(connection)
         if connection in self._open:
-            self._open[connection].authenticated(body)
+            self._open[connection].mark_authenticated(body)
         return True
 
-    def end(self, connection: web.RequestHandler) -> None:
+    def mark_idle(self, connection: web.RequestHandler) -> None:
         """Mark a connection as idle when the response to its authenticated request is written."""
         self._busy.discard(connection)
         if connection in self._open:
             self._idle[connection] = self._clock()
 
-    async def on_response(self, request: web.Request, response: web.StreamResponse) -> None:
+    async def close_if_over_byte_limit(self, request: web.Request, response: web.StreamResponse) -> None:
         """Make a response the last one if its connection has sent too much without authentication."""
         metered = self._open.get(request.protocol)
-        if metered is not None and not metered.keep_open():
+        if metered is not None and not metered.decide_keep_alive():
             response.force_close()
             response.headers["Connection"] = "close"
 
-    def _close_one(self) -> bool:
+    def _close_oldest_idle_connection(self) -> bool:
         now = self._clock()
         for connection, since in self._idle.items():
             if now - since < FRESH_S:
                 return False  # The remaining connections became idle even more recently.
             transport = self._open[connection].transport
-            if not _is_sending(transport):
+            if not _has_unsent_data(transport):
                 del self._idle[connection]
                 transport.abort()  # With TLS, close() would keep the connection open until the client confirms.
                 return True
@@ -118,16 +118,16 @@ class _Metered(asyncio.Protocol):
         if hasattr(transport, "set_read_buffer_limits"):  # A paused TLS transport would otherwise buffer 256 KiB.
             transport.set_read_buffer_limits(1)
         else:
-            limit_reads(transport, READ_BYTES)
+            set_max_read_size(transport, READ_BYTES)
         transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, int(STALL_S * 1000))
         self._connections._open[self._handler] = self
-        self._connections.admission.add(self._handler, transport, transport.abort)
+        self._connections.admission.track_connection(self._handler, transport, transport.abort)
         self._handler.connection_made(transport)
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._connections._open.pop(self._handler, None)
         self._connections._idle.pop(self._handler, None)
-        self._connections.admission.remove(self._handler)
+        self._connections.admission.untrack_connection(self._handler)
         self._handler.connection_lost(exc)
 
     def pause_writing(self) -> None:
@@ -162,25 +162,25 @@ class _Metered(asyncio.Protocol):
             self.transport.write(_TOO_LARGE)
             self.transport.close()
 
-    def authenticated(self, body: StreamReader | None) -> None:
+    def mark_authenticated(self, body: StreamReader | None) -> None:
         """Reset the count, and let the body of an authenticated request pass."""
         self._used, self._body = 0, body
-        self._resume()
+        self._resume_reading()
 
-    def keep_open(self) -> bool:
+    def decide_keep_alive(self) -> bool:
         """Return whether the connection may send another request. If not, discard its further data, so that it can read the response."""
         self._head_complete = False
         if self._used > REUSE_BYTES:
             self._discarding = True
-            self._resume()
+            self._resume_reading()
         return not self._discarding
 
-    def _resume(self) -> None:
+    def _resume_reading(self) -> None:
         if self._held and not self.transport.is_closing():
             self.transport.resume_reading()
             self.data_received(b"")
 
 
-def _is_sending(transport: asyncio.Transport) -> bool:
+def _has_unsent_data(transport: asyncio.Transport) -> bool:
     """Return whether the client is still reading a response. This queries the kernel, because a TLS transport hides its socket's buffer."""
     return not transport.is_closing() and any(fcntl.ioctl(transport.get_extra_info("socket"), termios.TIOCOUTQ, bytes(4)))

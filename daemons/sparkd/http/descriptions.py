@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 
 from ..core import codec, job_options
 from ..core import uploads as upload_rules
-from ..core.resources import asked_by
+from ..core.resources import parse_driver_resources
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json, Upload
 from ..shared import native_engine
 from ..shared.versions import MINOR
@@ -43,7 +43,7 @@ def parse_description(body: Json) -> DriverDescription:
     fields = _parse_basic_fields(body)
     if not fields[_PROGRAM_FIELDS[kind]]:
         raise BadDescription(f"description.{_PROGRAM_FIELDS[kind]}: required when kind is {kind}")
-    fields["properties"] |= _parse_native(body)
+    fields["properties"] |= _parse_native_engine_flag(body)
     from_host = set(fields["properties"].pop(FROM_HOST_PROPERTY, "").split(","))
     description = DriverDescription(
         **fields,
@@ -53,7 +53,7 @@ def parse_description(body: Json) -> DriverDescription:
         resource_amounts=_parse_resource_amounts(fields["properties"]),
         **_parse_job_options(body),
     )
-    problem = job_options.problem(description)
+    problem = job_options.validate_options(description)
     if problem:
         raise BadDescription(f"description: {problem}")
     return description
@@ -68,9 +68,9 @@ def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
         if fields[name] and not MINOR.fullmatch(fields[name]):
             raise BadDescription(f"description.{name}: must be a minor version in the form X.Y")
     for name in _LISTS:
-        fields[name] = parse_list(body.get(name, []), name)
+        fields[name] = parse_string_list(body.get(name, []), name)
     for name in _MAPS:
-        fields[name] = _parse_map(body.get(name, {}), name)
+        fields[name] = _parse_string_map(body.get(name, {}), name)
     if any(not key or "=" in key for key in fields["environment"]):
         raise BadDescription("description.environment: variable names must not be empty or contain '='")
     fields["cores"] = _parse_number(body.get("cores", 1), "cores", CORES_LIMIT)
@@ -81,9 +81,9 @@ def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
     return fields
 
 
-def _parse_native(body: Mapping[str, Json]) -> dict[str, str]:
+def _parse_native_engine_flag(body: Mapping[str, Json]) -> dict[str, str]:
     """Return the property for the field `native`. The field exists because an older leader rejects it, but would ignore the property."""
-    if not _decode(bool, body.get("native", False), "native"):
+    if not _decode_field(bool, body.get("native", False), "native"):
         return {}
     if body["kind"] == "command":
         raise BadDescription("description.native: requires the kind jvm or python")
@@ -91,8 +91,8 @@ def _parse_native(body: Mapping[str, Json]) -> dict[str, str]:
 
 
 def _parse_uploads(value: Json) -> tuple[Upload, ...]:
-    uploads = _decode(tuple[Upload, ...], value, "uploads")
-    problem = upload_rules.problem(uploads)
+    uploads = _decode_field(tuple[Upload, ...], value, "uploads")
+    problem = upload_rules.validate_uploads(uploads)
     if problem:
         raise BadDescription(f"description.uploads: {problem}")
     return uploads
@@ -100,30 +100,30 @@ def _parse_uploads(value: Json) -> tuple[Upload, ...]:
 
 def _parse_resource_amounts(properties: Mapping[str, str]) -> Mapping[str, int]:
     try:
-        return asked_by(properties)
+        return parse_driver_resources(properties)
     except ValueError as error:
         raise BadDescription(f"description.properties: {error}") from None
 
 
 def _parse_job_options(body: Mapping[str, Json]) -> dict[str, Any]:
-    return {name: _decode(expected, body[name], name) for name, expected in job_options.TYPES.items() if body.get(name) is not None}
+    return {name: _decode_field(expected, body[name], name) for name, expected in job_options.TYPES.items() if body.get(name) is not None}
 
 
-def _decode(expected: type[T], value: Json, name: str) -> T:
+def _decode_field(expected: type[T], value: Json, name: str) -> T:
     try:
         return codec.decode(expected, value)
     except codec.CodecError as error:
         raise BadDescription(f"description.{name}: {error}") from None
 
 
-def parse_list(value: Json, name: str) -> tuple[str, ...]:
+def parse_string_list(value: Json, name: str) -> tuple[str, ...]:
     """Return the strings of the field `name`. Raises BadDescription."""
     if not isinstance(value, list):
         raise BadDescription(f"description.{name}: must be a list of strings")
     return tuple(_parse_text(item, f"{name}[{index}]") for index, item in enumerate(value))
 
 
-def _parse_map(value: Json, name: str) -> dict[str, str]:
+def _parse_string_map(value: Json, name: str) -> dict[str, str]:
     if not isinstance(value, dict):
         raise BadDescription(f"description.{name}: must be a map of strings")
     return {_parse_text(key, f"{name}: a key"): _parse_text(item, f"{name}: a value") for key, item in value.items()}

@@ -11,10 +11,10 @@ from operator import attrgetter
 
 from ..core import attempts, measurements
 from ..core.cluster import Cluster
-from ..core.crash_loop import in_crash_loop
+from ..core.crash_loop import is_in_crash_loop
 from ..core.entities import Application, Driver
 from ..core.states import ApplicationState
-from ..core.submitter import user_of, user_of_driver
+from ..core.submitter import parse_submitter_name, user_of_driver
 from . import search
 from .steps import Budget, Steps
 from .views import queue_name
@@ -53,18 +53,18 @@ class Job:
     def current_applications(self) -> list[Application]:
         """The applications without those of the driver's earlier attempts and runs."""
         driver = self.driver
-        return [app for app in self.applications if driver is None or _is_current(driver, app)]
+        return [app for app in self.applications if driver is None or _belongs_to_current_run(driver, app)]
 
     @property
     def application(self) -> Application | None:
         """The current application that represents the job: the newest active application, or else the newest."""
-        return max(self.current_applications, key=lambda app: (not app.state.final, app.number), default=None)
+        return max(self.current_applications, key=lambda app: (not app.state.is_final, app.number), default=None)
 
     @property
     def name(self) -> str:
         """The submitted name, which does not change when an application registers."""
         driver = self.driver
-        return (self.entity.description.name or (driver.title if driver else ""))[:NAME_LENGTH]
+        return (self.entity.description.name or (driver.display_title if driver else ""))[:NAME_LENGTH]
 
     @property
     def user(self) -> str:
@@ -89,14 +89,14 @@ class Job:
     @property
     def active(self) -> bool:
         """Whether the driver or any application is active. An application that outlives its driver still holds executors."""
-        return not self.entity.state.final or any(not app.state.final for app in self.applications)
+        return not self.entity.state.is_final or any(not app.state.is_final for app in self.applications)
 
 
-def _is_current(driver: Driver, application: Application) -> bool:
+def _belongs_to_current_run(driver: Driver, application: Application) -> bool:
     """Return whether an application belongs to the driver's current or last run."""
-    if driver.state.queued or application.description.attempt not in (None, driver.attempt):
+    if driver.state.is_queued or application.description.attempt not in (None, driver.attempt):
         return False
-    if driver.runs > 1 and application.state.final:
+    if driver.runs > 1 and application.state.is_final:
         # `started_ms` comes from the worker's clock, so it must not hide an active application.
         return application.registered_ms >= driver.started_ms
     return driver.attempt == 1 or application.registered_ms >= driver.launched_ms
@@ -117,54 +117,54 @@ def job_list(cluster: Cluster) -> Steps[JobList]:
     drivers = [*cluster.completed_drivers.values(), *cluster.drivers.values()]
     applications = [*cluster.completed_applications.values(), *cluster.applications.values()]
     budget = Budget()
-    jobs = yield from _pair(drivers, applications, budget)
+    jobs = yield from _pair_drivers_and_applications(drivers, applications, budget)
     running: list[Job] = []
     queued: list[Job] = []
     completed: list[Job] = []
     for job in jobs:
-        if isinstance(job.entity, Driver) and job.entity.state.queued:
+        if isinstance(job.entity, Driver) and job.entity.state.is_queued:
             queued.append(job)
         elif job.active:
             running.append(job)
         else:
             completed.append(job)
-        if budget.spend(PAIR_UNITS):
+        if budget.spend_and_check_exhausted(PAIR_UNITS):
             yield
     running.sort(key=attrgetter("submitted_ms"))
     completed.sort(key=attrgetter("entity.ended_ms"))
     return JobList(running[::-1], queued, completed[::-1])
 
 
-def _pair(drivers: Iterable[Driver], applications: Iterable[Application], budget: Budget) -> Steps[list[Job]]:
+def _pair_drivers_and_applications(drivers: Iterable[Driver], applications: Iterable[Application], budget: Budget) -> Steps[list[Job]]:
     unpaired: dict[str, list[Application]] = {}
     for application in sorted(applications, key=attrgetter("number")):
         unpaired.setdefault(application.description.driver_id, []).append(application)
-        if budget.spend(PAIR_UNITS):
+        if budget.spend_and_check_exhausted(PAIR_UNITS):
             yield
     jobs = []
     for driver in drivers:
         jobs.append(Job(driver, unpaired.pop(driver.id, ())))
-        if budget.spend(PAIR_UNITS):
+        if budget.spend_and_check_exhausted(PAIR_UNITS):
             yield
     for group in unpaired.values():
         for application in group:
             jobs.append(Job(application, (application,)))
-            if budget.spend(PAIR_UNITS):
+            if budget.spend_and_check_exhausted(PAIR_UNITS):
                 yield
     return jobs
 
 
 def find_job(cluster: Cluster, entity_id: str) -> Job | None:
     """Return the job that contains a driver or an application, or None if the id is unknown. This scans all applications."""
-    driver = cluster.driver(entity_id)
+    driver = cluster.find_driver(entity_id)
     if driver is None:
-        application = cluster.application(entity_id)
+        application = cluster.find_application(entity_id)
         if application is None:
             return None
-        driver = cluster.driver(application.description.driver_id)
+        driver = cluster.find_driver(application.description.driver_id)
         if driver is None:
             return Job(application, (application,))
-    return Job(driver, cluster.applications_of(driver.id))
+    return Job(driver, cluster.applications_of_driver(driver.id))
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,39 +176,43 @@ class JobFilter:
     queue: str = ""
     state: str = ""
 
-    def matches(self, cluster: Cluster, job: Job) -> bool:
+    def matches_job(self, cluster: Cluster, job: Job) -> bool:
         """Return whether a job matches all fields. A job also matches its applications' users, and an active application's state."""
-        if self.state and self.state not in (job.state, *(app.state for app in job.applications if not app.state.final)):
+        if self.state and self.state not in (job.state, *(app.state for app in job.applications if not app.state.is_final)):
             return False
         if self.queue and self.queue != queue_name(cluster, job.entity):
             return False
-        if self.user and self.user not in (job.user, _submitter(job.entity), *(app.description.user for app in job.applications)):
+        if self.user and self.user not in (job.user, _submitter_name(job.entity), *(app.description.user for app in job.applications)):
             return False
         if not self.name:
             return True
         names = [job.entity.description.name or job.name, *(app.description.name for app in job.applications)]
-        return search.matches(self.name, "\n".join(name[:SEARCHED_LENGTH] for name in names))
+        return search.contains_all_words(self.name, "\n".join(name[:SEARCHED_LENGTH] for name in names))
 
-    def apply(self, cluster: Cluster, jobs: JobList) -> Steps[JobList]:
+    def select_matching_jobs(self, cluster: Cluster, jobs: JobList) -> Steps[JobList]:
         """Return the matching jobs."""
         if self == JobFilter():
             return jobs
         budget = Budget()
 
-        def select(group: Sequence[Job]) -> Steps[list[Job]]:
+        def filter_job_group(group: Sequence[Job]) -> Steps[list[Job]]:
             matching = []
             for job in group:
-                if self.matches(cluster, job):
+                if self.matches_job(cluster, job):
                     matching.append(job)
-                if budget.spend(FILTER_UNITS + len(job.applications)):
+                if budget.spend_and_check_exhausted(FILTER_UNITS + len(job.applications)):
                     yield
             return matching
 
-        return JobList((yield from select(jobs.running)), (yield from select(jobs.queued)), (yield from select(jobs.completed)))
+        return JobList(
+            (yield from filter_job_group(jobs.running)),
+            (yield from filter_job_group(jobs.queued)),
+            (yield from filter_job_group(jobs.completed)),
+        )
 
 
-def _submitter(entity: Driver | Application) -> str:
-    return user_of(entity.description.submitted_by) if isinstance(entity, Driver) else entity.description.user
+def _submitter_name(entity: Driver | Application) -> str:
+    return parse_submitter_name(entity.description.submitted_by) if isinstance(entity, Driver) else entity.description.user
 
 
 @dataclass(frozen=True, slots=True)
@@ -244,7 +248,7 @@ def job_row(cluster: Cluster, job: Job, now_ms: int) -> JobRow:
     """Return a job's row."""
     application = job.application
     application_name = job.applications[-1].description.name[:NAME_LENGTH] if job.applications else ""
-    ended_ms = job.entity.ended_ms if job.entity.state.final else 0
+    ended_ms = job.entity.ended_ms if job.entity.state.is_final else 0
     return JobRow(
         id=job.id,
         driver_id=job.id if job.driver else "",
@@ -260,19 +264,19 @@ def job_row(cluster: Cluster, job: Job, now_ms: int) -> JobRow:
         ended_ms=ended_ms,
         duration_ms=max(0, (ended_ms or now_ms) - job.submitted_ms),
         waiting=cluster.waiting_reason(job.id) if job.driver else "",
-        warnings=_warnings(cluster, job, now_ms),
+        warnings=_collect_job_warnings(cluster, job, now_ms),
     )
 
 
-def row_units(row: JobRow) -> int:
-    """Return the estimated CPU cost of building a row, for `steps.convert`."""
+def estimate_row_cost(row: JobRow) -> int:
+    """Return the estimated CPU cost of building a row, for `steps.map_in_steps`."""
     return ROW_UNITS + 5 * row.executors
 
 
-def _warnings(cluster: Cluster, job: Job, now_ms: int) -> tuple[JobWarning, ...]:
+def _collect_job_warnings(cluster: Cluster, job: Job, now_ms: int) -> tuple[JobWarning, ...]:
     """Return one warning for each label. The message of the newest application takes precedence."""
     candidates = list(_driver_warnings(cluster, job.driver, now_ms)) if job.driver else []
-    if job.entity.state.final and job.active:
+    if job.entity.state.is_final and job.active:
         candidates.append(("application still active", "The driver has terminated, but its application is still registered."))
     for application in job.current_applications:
         candidates += _application_warnings(cluster, application)
@@ -282,20 +286,20 @@ def _warnings(cluster: Cluster, job: Job, now_ms: int) -> tuple[JobWarning, ...]
 
 def _driver_warnings(cluster: Cluster, driver: Driver, now_ms: int) -> Iterator[tuple[str, str]]:
     """Yield labels with their messages. A message is empty if the warning does not apply."""
-    if in_crash_loop(driver, now_ms):
+    if is_in_crash_loop(driver, now_ms):
         yield "crash loop", "The driver keeps failing soon after each restart. Check its stderr."
     if driver.timed_out:
-        was_queued = driver.state.final and not driver.worker_id
+        was_queued = driver.state.is_final and not driver.worker_id
         yield "timed out", f"The job {driver.message}." if was_queued else "The job has exceeded its --timeout."
-    yield "unconfirmed attempt", attempts.warning(driver)
-    yield "oversized heap", measurements.heap_warning(cluster.workers, driver)
-    yield "driver warning", next(iter(measurements.notices(cluster.workers, driver).texts), "")  # The driver's page has the others.
+    yield "unconfirmed attempt", attempts.unconfirmed_attempts_warning(driver)
+    yield "oversized heap", measurements.oversized_heap_warning(cluster.workers, driver)
+    yield "driver warning", next(iter(measurements.driver_notices(cluster.workers, driver).texts), "")  # The driver's page has the others.
 
 
 def _application_warnings(cluster: Cluster, application: Application) -> Iterator[tuple[str, str]]:
     """Yield labels with their messages. A message is empty if the warning does not apply."""
     yield "executor failed", application.executor_failure
-    if not application.state.final:
+    if not application.state.is_final:
         yield "driver unreachable", application.problem
-        yield "no executors", cluster.executor_shortage(application)
-        yield "unshared checkpoint", measurements.checkpoint_warning(cluster.workers, application)
+        yield "no executors", cluster.describe_executor_shortage(application)
+        yield "unshared checkpoint", measurements.unshared_checkpoint_warning(cluster.workers, application)

@@ -30,16 +30,16 @@ class JsonBody:
 
     fields: Mapping[str, Chunks]
 
-    def members(self) -> Chunks:
+    def chunks_without_braces(self) -> Chunks:
         """Return the encoded JSON object without its enclosing braces."""
         chunks: Chunks = []
         for name, value in self.fields.items():
             chunks += (f"{',' if chunks else ''}{_encode(name)}:".encode(), *value)
         return chunks
 
-    def chunks(self) -> Chunks:
+    def to_chunks(self) -> Chunks:
         """Return the complete object."""
-        return [b"{", *self.members(), b"}"]
+        return [b"{", *self.chunks_without_braces(), b"}"]
 
 
 def encode_value(value: object) -> Chunks:
@@ -66,7 +66,7 @@ def encode_object(fields: Mapping[str, object], max_bytes: int | None = None) ->
             size += len(text)
             if max_bytes is not None and size > max_bytes:
                 raise BodyTooLarge
-            if budget.spend(ROW_UNITS + len(text) // BYTES_PER_UNIT):
+            if budget.spend_and_check_exhausted(ROW_UNITS + len(text) // BYTES_PER_UNIT):
                 chunks.append("".join(pending).encode())
                 pending.clear()
                 yield

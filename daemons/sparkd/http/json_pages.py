@@ -19,18 +19,18 @@ from aiohttp import web
 from ..core.cluster import Cluster
 from ..core.cluster_secrets import REPORT_PATH
 from ..core.entities import Driver
-from ..core.explain.reasons import driver_summary, json_fields, resources_json, summary_fields
-from ..core.resources import free as unused
-from ..core.resources import used
+from ..core.explain.reasons import driver_summary_row, json_summary_fields, lazy_json_state_fields, resource_addresses_to_json
+from ..core.resources import free_resource_addresses as unused
+from ..core.resources import used_resource_addresses
 from ..core.states import MasterStatus
 from ..core.values import Json, ProcessReport
 from ..util.tasks import Tasks
 from . import scope, views
 from .interfaces import MasterInterface, WorkerInterface
 from .json_body import Chunks, JsonBody, encode_object, encode_value
-from .pacing import Pacer, pacer_of
-from .responses import json_response, stored
-from .steps import Steps, finish, single_step, timed
+from .pacing import Pacer, get_or_create_pacer
+from .responses import json_response, respond_after_commit
+from .steps import Steps, run_and_measure_time, run_as_single_step, run_to_completion
 
 #: The fields that a standby reports, because it has no cluster state.
 EMPTY: Mapping[str, Json] = {
@@ -71,29 +71,32 @@ Reader = Callable[[Cluster], Steps[Mapping[str, object]]]
 _NO_CLUSTER = JsonBody({name: encode_value(value) for name, value in EMPTY.items()})
 
 
-def _read_at_once(cluster: Cluster) -> Steps[Mapping[str, object]]:
-    return single_step(cluster.json_state)
+def _read_state_in_one_step(cluster: Cluster) -> Steps[Mapping[str, object]]:
+    return run_as_single_step(cluster.state_as_spark_json)
 
 
-def _read_full(cluster: Cluster) -> Steps[Mapping[str, object]]:
-    return single_step(lambda: json_fields(cluster, cluster.last_event_ms) | _extensions(cluster))
+def _read_full_state(cluster: Cluster) -> Steps[Mapping[str, object]]:
+    return run_as_single_step(lambda: lazy_json_state_fields(cluster, cluster.last_event_ms) | _sparkd_extension_fields(cluster))
 
 
-def _read_summary(cluster: Cluster) -> Steps[Mapping[str, object]]:
-    return single_step(
-        lambda: summary_fields(cluster, cluster.last_event_ms, _summary_drivers(cluster), SUMMARY_ROWS) | _extensions(cluster)
+def _read_summary_state(cluster: Cluster) -> Steps[Mapping[str, object]]:
+    return run_as_single_step(
+        lambda: (
+            json_summary_fields(cluster, cluster.last_event_ms, _select_summary_drivers(cluster), SUMMARY_ROWS)
+            | _sparkd_extension_fields(cluster)
+        )
     )
 
 
-def _extensions(cluster: Cluster) -> dict[str, object]:
+def _sparkd_extension_fields(cluster: Cluster) -> dict[str, object]:
     """Return sparkd's fields `queues` and `schedules`, each only if the cluster has any."""
-    fields: dict[str, object] = {"queues": views.queues(cluster)} if cluster.policy.queues else {}
+    fields: dict[str, object] = {"queues": views.all_queues_json(cluster)} if cluster.policy.queues else {}
     if schedules := cluster.schedules:
         fields["schedules"] = [{"name": name, "owner": schedule.owner} for name, schedule in schedules.items()]
     return fields
 
 
-def _summary_drivers(cluster: Cluster) -> list[Driver]:
+def _select_summary_drivers(cluster: Cluster) -> list[Driver]:
     """Return up to SUMMARY_ROWS active drivers without scanning the whole queue.
 
     If there are more than SUMMARY_ROWS, drivers that are assigned to workers are selected first, then the oldest remaining drivers.
@@ -113,7 +116,10 @@ class StateCache:
     """
 
     def __init__(
-        self, now_s: Callable[[], float] = time.monotonic, cpu_s: Callable[[], float] = time.thread_time, read: Reader = _read_at_once
+        self,
+        now_s: Callable[[], float] = time.monotonic,
+        cpu_s: Callable[[], float] = time.thread_time,
+        read: Reader = _read_state_in_one_step,
     ) -> None:
         self._now_s, self._cpu_s, self._read = now_s, cpu_s, read
         self._cluster: Cluster | None = None
@@ -122,11 +128,13 @@ class StateCache:
         self._cost_s = 0.0
         self._body = _NO_CLUSTER
 
-    def text(self, cluster: Cluster | None, version: int) -> str:
+    def state_json_text(self, cluster: Cluster | None, version: int) -> str:
         """Return the fields as JSON without the braces around them."""
-        return _text(self.cached(cluster, version) or finish(self.refresh(cluster, version)))
+        return _json_members_text(
+            self.cached_body_if_fresh(cluster, version) or run_to_completion(self.encode_and_cache_state(cluster, version))
+        )
 
-    def cached(self, cluster: Cluster | None, version: int) -> JsonBody | None:
+    def cached_body_if_fresh(self, cluster: Cluster | None, version: int) -> JsonBody | None:
         """Return the cached fields, or None if they need a refresh."""
         if cluster is None:
             self._cluster, self._body = None, _NO_CLUSTER
@@ -137,14 +145,14 @@ class StateCache:
             return self._body
         return None
 
-    def refresh(self, cluster: Cluster | None, version: int) -> Steps[JsonBody]:
+    def encode_and_cache_state(self, cluster: Cluster | None, version: int) -> Steps[JsonBody]:
         """Encode the fields, cache them and return them."""
-        self._body, self._cost_s = yield from timed(_encode(self._read, cluster), self._cpu_s)
+        self._body, self._cost_s = yield from run_and_measure_time(_encode_cluster_state(self._read, cluster), self._cpu_s)
         self._cluster, self._version, self._encoded_s = cluster, version, self._now_s()
         return self._body
 
 
-def _encode(read: Reader, cluster: Cluster | None) -> Steps[JsonBody]:
+def _encode_cluster_state(read: Reader, cluster: Cluster | None) -> Steps[JsonBody]:
     fields = (yield from read(cluster)) if cluster is not None else {}
     return (yield from encode_object({**EMPTY, **{name: value for name, value in fields.items() if name not in ("url", "status")}}))
 
@@ -157,7 +165,7 @@ class StoredState:
     Concurrent requests share one task that waits for the store.
     """
 
-    def __init__(self, daemon: MasterInterface, pacer: Pacer | None = None, read: Reader = _read_at_once) -> None:
+    def __init__(self, daemon: MasterInterface, pacer: Pacer | None = None, read: Reader = _read_state_in_one_step) -> None:
         self._daemon, self._cache, self._tasks = daemon, StateCache(read=read), Tasks("json")
         self._pacer = pacer or Pacer()
         self._refreshing = asyncio.Lock()
@@ -166,11 +174,11 @@ class StoredState:
         self._waiting: asyncio.Task[None] | None = None  # Waits until the newest body is stored.
         self._last_request_s = 0.0
 
-    async def text(self) -> str:
+    async def committed_state_text(self) -> str:
         """Return `body` as JSON without the braces around it."""
-        return _text(await self.body())
+        return _json_members_text(await self.committed_state_body())
 
-    async def body(self) -> JsonBody:
+    async def committed_state_body(self) -> JsonBody:
         """Return the fields of the newest durable cluster state.
 
         If the current state is not saved within PATIENCE_S, the previously saved state is returned. The first request after an election or
@@ -180,32 +188,32 @@ class StoredState:
         if self._last_request_s - previous_request_s > ASKED_S:
             self._cluster = None
         while self._daemon.cluster() is not None:
-            cluster = await self._refresh()
+            cluster = await self._encode_current_state()
             if cluster is None:
                 continue
             if self._stored[0] != self._newest[0]:
                 # Start a task that waits until the newest body is saved. An earlier task may have ended without success, if leadership was
                 # interrupted during its wait.
                 if self._waiting is None or self._waiting.done():
-                    self._waiting = self._tasks.spawn(self._wait(cluster, self._newest))
+                    self._waiting = self._tasks.spawn(self._publish_after_commit(cluster, self._newest))
                 await asyncio.wait([self._waiting], timeout=PATIENCE_S if self._stored[0] else None)
             if self._stored[0] and self._daemon.cluster() is cluster:
                 return self._stored[1]
         self._cluster = None
-        self._cache.cached(None, 0)
+        self._cache.cached_body_if_fresh(None, 0)
         return _NO_CLUSTER
 
-    async def _refresh(self) -> Cluster | None:
+    async def _encode_current_state(self) -> Cluster | None:
         """Encode the current cluster state into `_newest`, and return that Cluster object.
 
         Return None if the master lost leadership or reloaded its state in the meantime.
         """
         # Concurrent requests share one encoding: the first request fills the cache while the others wait for the lock.
         async with self._refreshing:
-            cluster, version = self._daemon.cluster(), self._daemon.version()
-            body = self._cache.cached(cluster, version)
+            cluster, version = self._daemon.cluster(), self._daemon.state_version()
+            body = self._cache.cached_body_if_fresh(cluster, version)
             if body is None:
-                body = await self._pacer.run(self._cache.refresh(cluster, version), limited=False)
+                body = await self._pacer.run_steps(self._cache.encode_and_cache_state(cluster, version), limited=False)
             if cluster is None or self._daemon.cluster() is not cluster:
                 return None
             if cluster is not self._cluster:
@@ -214,72 +222,74 @@ class StoredState:
                 self._newest, self._waiting = (self._newest[0] + 1, body), None
             return cluster
 
-    async def _wait(self, cluster: Cluster, newest: tuple[int, JsonBody]) -> None:
-        if await self._daemon.settled() and self._daemon.cluster() is cluster and newest[0] > self._stored[0]:
+    async def _publish_after_commit(self, cluster: Cluster, newest: tuple[int, JsonBody]) -> None:
+        if await self._daemon.wait_until_stored() and self._daemon.cluster() is cluster and newest[0] > self._stored[0]:
             self._stored = newest
 
 
-def _text(body: JsonBody) -> str:
-    return b"".join(body.members()).decode()
+def _json_members_text(body: JsonBody) -> str:
+    return b"".join(body.chunks_without_braces()).decode()
 
 
-def add_master_pages(app: web.Application, daemon: MasterInterface) -> None:
+def add_master_json_routes(app: web.Application, daemon: MasterInterface) -> None:
     """Add /json/, /json/clusterutilization, /json/lookup/drivers, the rotation report, and /json/FIELD for each field of /json/."""
-    pacer = pacer_of(app)
-    shared: dict[Reader, StoredState] = {read: StoredState(daemon, pacer, read) for read in (_read_full, _read_summary)}
+    pacer = get_or_create_pacer(app)
+    shared: dict[Reader, StoredState] = {read: StoredState(daemon, pacer, read) for read in (_read_full_state, _read_summary_state)}
 
-    async def send(request: web.Request, read: Reader, only: str = "") -> web.StreamResponse:
+    async def send_state_fields(request: web.Request, read: Reader, only: str = "") -> web.StreamResponse:
         """Send all fields of /json/, or just the field `only`. As in Spark, the value of an unknown field is an empty string."""
 
-        async def build(_: int | None) -> Chunks:
-            if scope.sees_all(request):
-                body = await shared[read].body()
+        async def build_json_chunks(_: int | None) -> Chunks:
+            if scope.may_read_all_work(request):
+                body = await shared[read].committed_state_body()
             else:
-                body = await pacer.run_stored(daemon, lambda: _encode(read, scope.cluster_of(daemon, request)))
+                body = await pacer.run_and_wait_for_commit(
+                    daemon, lambda: _encode_cluster_state(read, scope.visible_cluster(daemon, request))
+                )
             url = daemon.address().url
             status = daemon.status()  # Read the status last, because the master may have lost leadership while the body was built.
             if status is MasterStatus.STANDBY:
                 body = _NO_CLUSTER
             fields = {"url": encode_value(url), **body.fields, "status": encode_value(str(status))}
-            return JsonBody({only: fields.get(only, encode_value(""))} if only else fields).chunks()
+            return JsonBody({only: fields.get(only, encode_value(""))} if only else fields).to_chunks()
 
-        return await pacer.send_json(request, build)
+        return await pacer.send_json(request, build_json_chunks)
 
-    async def state(request: web.Request) -> web.StreamResponse:
-        return await send(request, _read_summary if request.query.get("summary") == "true" else _read_full)
+    async def handle_master_state(request: web.Request) -> web.StreamResponse:
+        return await send_state_fields(request, _read_summary_state if request.query.get("summary") == "true" else _read_full_state)
 
-    async def one(request: web.Request) -> web.StreamResponse:
+    async def handle_single_field(request: web.Request) -> web.StreamResponse:
         name = request.match_info["field"]
-        return await send(request, _read_full if name in TRUNCATED else _read_summary, name)
+        return await send_state_fields(request, _read_full_state if name in TRUNCATED else _read_summary_state, name)
 
-    def utilization(_: web.Request) -> web.Response:
+    def handle_utilization(_: web.Request) -> web.Response:
         cluster = daemon.cluster()
         counts = views.counts_without_drivers(cluster) if cluster is not None else views.NONE
         if daemon.status() is MasterStatus.STANDBY:
             counts = views.NONE
         return json_response(cluster_utilization(counts))
 
-    def lookup(request: web.Request) -> web.Response:
+    def handle_driver_lookup(request: web.Request) -> web.Response:
         """Return the drivers whose ids are in the query ?ids=A,B. Unknown ids are skipped.
 
         The number of ids needs no limit, because the HTTP server limits the length of the request line.
         """
-        cluster, ids = scope.cluster_of(daemon, request), dict.fromkeys(request.query.get("ids", "").split(","))
-        drivers = filter(None, map(cluster.driver, ids)) if cluster is not None else ()
-        body: dict[str, Any] = {"drivers": [driver_summary(driver) for driver in drivers], "status": str(daemon.status())}
+        cluster, ids = scope.visible_cluster(daemon, request), dict.fromkeys(request.query.get("ids", "").split(","))
+        drivers = filter(None, map(cluster.find_driver, ids)) if cluster is not None else ()
+        body: dict[str, Any] = {"drivers": [driver_summary_row(driver) for driver in drivers], "status": str(daemon.status())}
         return json_response(body)
 
-    def rotation(_: web.Request) -> web.Response:
-        return json_response(daemon.rotation_report())
+    def handle_rotation_report(_: web.Request) -> web.Response:
+        return json_response(daemon.secret_rotation_report())
 
-    app.router.add_get(REPORT_PATH, stored(daemon, rotation))
+    app.router.add_get(REPORT_PATH, respond_after_commit(daemon, handle_rotation_report))
     for path in ("/json", "/json/"):
-        app.router.add_get(path, state)
+        app.router.add_get(path, handle_master_state)
     for path in ("/json/clusterutilization", "/json/clusterutilization/"):
-        app.router.add_get(path, stored(daemon, utilization))
-    app.router.add_get("/json/lookup/drivers", stored(daemon, lookup))
+        app.router.add_get(path, respond_after_commit(daemon, handle_utilization))
+    app.router.add_get("/json/lookup/drivers", respond_after_commit(daemon, handle_driver_lookup))
     for path in ("/json/{field:[A-Za-z]+}", "/json/{field:[A-Za-z]+}/"):
-        app.router.add_get(path, one)
+        app.router.add_get(path, handle_single_field)
 
 
 def cluster_utilization(counts: views.EntityCounts) -> Json:
@@ -295,21 +305,21 @@ def cluster_utilization(counts: views.EntityCounts) -> Json:
     }
 
 
-def add_worker_pages(app: web.Application, daemon: WorkerInterface) -> None:
+def add_worker_json_routes(app: web.Application, daemon: WorkerInterface) -> None:
     """Add the worker's /json/. As in Spark, every path under /json/ returns the same response."""
 
-    async def state(_: web.Request) -> web.Response:
-        return json_response(worker_state(daemon))
+    async def handle_worker_state(_: web.Request) -> web.Response:
+        return json_response(worker_state_json(daemon))
 
     for path in ("/json", "/json/{rest:.*}"):
-        app.router.add_get(path, state)
+        app.router.add_get(path, handle_worker_state)
 
 
-def worker_state(daemon: WorkerInterface) -> Json:
+def worker_state_json(daemon: WorkerInterface) -> Json:
     """Return the worker's state in the format of Spark's JsonProtocol.writeWorkerState."""
     leader = daemon.leader()
-    used_cores, used_mb = daemon.used()
-    running, finished = daemon.running(), daemon.finished()
+    used_cores, used_mb = daemon.used_cores_and_memory()
+    running, finished = daemon.running_processes(), daemon.finished_processes()
     free = unused(daemon.settings.resources, [report.resources for report in running])
     return {
         "id": daemon.worker_id(),
@@ -319,18 +329,18 @@ def worker_state(daemon: WorkerInterface) -> Json:
         "coresused": used_cores,
         "memory": daemon.settings.memory_mb,
         "memoryused": used_mb,
-        "resources": resources_json(daemon.settings.resources),
-        "resourcesused": resources_json(used(daemon.settings.resources, free)),
-        "executors": [_executor(daemon, report) for report in running if report.ref.kind == "executor"],
-        "finishedexecutors": [_executor(daemon, report) for report in finished if report.ref.kind == "executor"],
+        "resources": resource_addresses_to_json(daemon.settings.resources),
+        "resourcesused": resource_addresses_to_json(used_resource_addresses(daemon.settings.resources, free)),
+        "executors": [_executor_json(daemon, report) for report in running if report.ref.kind == "executor"],
+        "finishedexecutors": [_executor_json(daemon, report) for report in finished if report.ref.kind == "executor"],
     }
 
 
-def _executor(daemon: WorkerInterface, report: ProcessReport) -> Json:
+def _executor_json(daemon: WorkerInterface, report: ProcessReport) -> Json:
     return {
         "id": report.ref.number,
         "memory": report.memory_mb,
-        "resources": resources_json(report.resources),
+        "resources": resource_addresses_to_json(report.resources),
         "appid": report.ref.owner,
-        "appdesc": {"name": daemon.description(report.ref.owner).get("name", "")},
+        "appdesc": {"name": daemon.job_name_and_command(report.ref.owner).get("name", "")},
     }

@@ -30,15 +30,15 @@ def master_event(daemon: MasterInterface) -> dict[str, object]:
     """Return a master's live event: the state version, the status, and the leader's web UI address."""
     leader = daemon.leader()
     return {
-        "version": daemon.version(),
+        "version": daemon.state_version(),
         "status": str(daemon.status()),
-        "masters": masters_mark(daemon),
+        "masters": masters_fingerprint(daemon),
         "name": f"{daemon.address().host}:{daemon.address().port}",
         "leader": {"name": f"{leader.host}:{leader.port}", "web_ui": ui_format.safe_url(leader.web_ui)} if leader is not None else None,
     }
 
 
-def masters_mark(daemon: MasterInterface) -> str:
+def masters_fingerprint(daemon: MasterInterface) -> str:
     """Return a string that changes when a master joins or leaves the election.
 
     The cluster state's version does not change when a master joins or leaves. The browser compares this string to detect such changes.
@@ -48,16 +48,16 @@ def masters_mark(daemon: MasterInterface) -> str:
 
 def worker_event(daemon: WorkerInterface) -> dict[str, object]:
     """Return a worker's live event."""
-    return {"version": daemon.version(), "status": daemon.state(), "masters": "", "name": daemon.worker_id(), "leader": None}
+    return {"version": daemon.state_version(), "status": daemon.state(), "masters": "", "name": daemon.worker_id(), "leader": None}
 
 
-def add_live(
+def add_live_updates_route(
     app: web.Application, make_event: EventFactory, changed: Callable[[int, float], Awaitable[int]], listeners: int = LISTENERS
 ) -> None:
     """Add /live. `make_event` builds an event, and `changed` waits for a new version. Streams close immediately on shutdown."""
     tasks: set[asyncio.Task[object]] = set()
 
-    async def live(request: web.Request) -> web.StreamResponse:
+    async def handle_event_stream(request: web.Request) -> web.StreamResponse:
         if len(tasks) >= listeners:
             return web.json_response(
                 {"message": f"The limit of {listeners} live update streams is reached. Retry in a few seconds."},
@@ -68,12 +68,12 @@ def add_live(
         assert task is not None  # noqa: S101 a handler runs in a task
         tasks.add(task)
         try:
-            return await _stream(request)
+            return await _stream_events(request)
         finally:
             tasks.discard(task)
 
-    async def _stream(request: web.Request) -> web.StreamResponse:
-        since = _number(request.headers.get("Last-Event-ID"), _number(request.query.get("since"), -1))
+    async def _stream_events(request: web.Request) -> web.StreamResponse:
+        since = _parse_version_or_default(request.headers.get("Last-Event-ID"), _parse_version_or_default(request.query.get("since"), -1))
         response = web.StreamResponse(
             headers={
                 "Content-Type": "text/event-stream; charset=utf-8",
@@ -92,31 +92,31 @@ def add_live(
                     await changed(since, BEAT_S)
                 event = make_event()
                 await response.write(f"id: {event['version']}\ndata: {json.dumps(event, separators=(',', ':'))}\n\n".encode())
-                since = _number(str(event["version"]), -1)
+                since = _parse_version_or_default(str(event["version"]), -1)
                 await asyncio.sleep(CALM_S)
         except (ConnectionError, asyncio.CancelledError):  # The client disconnected or the daemon is stopping.
             return response
 
-    async def stop(_: web.Application) -> None:
+    async def cancel_event_streams(_: web.Application) -> None:
         for task in tuple(tasks):
             task.cancel()
 
-    app.router.add_get("/live", live, allow_head=False)
-    app.on_shutdown.append(stop)
+    app.router.add_get("/live", handle_event_stream, allow_head=False)
+    app.on_shutdown.append(cancel_event_streams)
 
 
-def add_leader(app: web.Application, daemon: MasterInterface) -> None:
+def add_leader_route(app: web.Application, daemon: MasterInterface) -> None:
     """Add /live/leader, which reports the current leader.
 
     Cross-origin reads are allowed, so that a browser tab whose master has died can query the other masters. The response has no job data.
     """
 
-    async def leader(_: web.Request) -> web.Response:
+    async def handle_leader_query(_: web.Request) -> web.Response:
         return web.json_response(master_event(daemon), headers={"Cache-Control": "no-store", "Access-Control-Allow-Origin": "*"})
 
-    app.router.add_get("/live/leader", leader)
+    app.router.add_get("/live/leader", handle_leader_query)
 
 
-def _number(text: str | None, otherwise: int) -> int:
+def _parse_version_or_default(text: str | None, otherwise: int) -> int:
     """Parse a version number from a request, or return `otherwise` if it is missing or invalid."""
     return int(text) if text is not None and text.isascii() and text.isdigit() and len(text) < 19 else otherwise

@@ -36,51 +36,54 @@ class LogSaver:
         self._busy: set[str] = set()  # Each worker has one task, so that a hung worker delays only its own logs.
         self._log_limit = LogLimit("logs_not_saved")
 
-    async def running(self, _: web.Application) -> AsyncIterator[None]:
+    async def run_in_background(self, _: web.Application) -> AsyncIterator[None]:
         """Copy logs while the server runs."""
-        self._tasks.spawn(restart_on_error(self._watch))
+        self._tasks.spawn(restart_on_error(self._watch_for_unsaved_logs))
         yield
-        self._tasks.cancel()
+        self._tasks.cancel_all()
 
-    async def _watch(self) -> None:
+    async def _watch_for_unsaved_logs(self) -> None:
         while True:
             await asyncio.sleep(log_relay.CHECK_S)
             due: dict[str, list[ProcessRef]] = {}
             if (cluster := self._daemon.cluster()) is not None:
-                for driver in cluster.unsaved_logs.values():
+                for driver in cluster.drivers_with_unsaved_logs.values():
                     for attempt in driver.past:
                         worker = cluster.workers.get(attempt.worker_id)
                         if attempt.log_bytes is None and not attempt.end and worker and worker.connected and worker.id not in self._busy:
                             due.setdefault(worker.id, []).append(ProcessRef("driver", driver.id, attempt.number))
             for worker_id, refs in due.items():
                 self._busy.add(worker_id)
-                self._tasks.spawn(self._save_all(worker_id, refs))
+                self._tasks.spawn(self._save_worker_logs(worker_id, refs))
             if not self._busy:
-                await self._daemon.changed(self._daemon.version(), RETRY_S)
+                await self._daemon.wait_for_change(self._daemon.state_version(), RETRY_S)
 
-    async def _save_all(self, worker_id: str, refs: list[ProcessRef]) -> None:
+    async def _save_worker_logs(self, worker_id: str, refs: list[ProcessRef]) -> None:
         try:
-            async with self._slots, log_relay.new_session() as session:
-                saved = [await self._save(session, ref) for ref in refs]
+            async with self._slots, log_relay.new_worker_session() as session:
+                saved = [await self._save_attempt_logs(session, ref) for ref in refs]
             await asyncio.sleep(0 if all(saved) else RETRY_S)
         finally:
             self._busy.discard(worker_id)
 
-    async def _save(self, session: aiohttp.ClientSession, ref: ProcessRef) -> bool:
+    async def _save_attempt_logs(self, session: aiohttp.ClientSession, ref: ProcessRef) -> bool:
         """Copy one attempt's logs. Return False if the copy must be repeated."""
         if (cluster := self._daemon.cluster()) is None:
             return False
         try:
-            source, tls = log_relay.locate(cluster, ref.owner, {"attempt": str(ref.number)}), self._daemon.settings.web.tls
+            source, tls = log_relay.locate_log_source(cluster, ref.owner, {"attempt": str(ref.number)}), self._daemon.settings.web.tls
             if source.worker_state is WorkerState.DEAD:
                 return False
-            tails = {name: await log_relay.read(session, tls, source, log_relay.Range(name, None, saved_logs.TAIL_BYTES)) for name in NAMES}
-            data = saved_logs.pack(str(ref), tails)
-            self._daemon.post(LogsSaved(ref, await self._uploads.add(data), len(data)))
+            tails = {
+                name: await log_relay.read_from_worker(session, tls, source, log_relay.Range(name, None, saved_logs.TAIL_BYTES))
+                for name in NAMES
+            }
+            data = saved_logs.pack_log_tails(str(ref), tails)
+            self._daemon.post_event(LogsSaved(ref, await self._uploads.store_and_replicate(data), len(data)))
         except (log_relay.Unavailable, BadBody) as error:
             if isinstance(error, BadBody) or error.reason == "unreachable":
-                if self._log_limit.admit():
+                if self._log_limit.allow_log_line():
                     log.warning("event=logs_not_saved process=%s why=%s", ref, json.dumps(str(error)))
                 return False
-            self._daemon.post(LogsSaved(ref))
+            self._daemon.post_event(LogsSaved(ref))
         return True

@@ -42,7 +42,7 @@ class Pacer:
         self._builds = asyncio.Semaphore(CONCURRENT_BUILDS)
         self._large = asyncio.Semaphore(LARGE_RESPONSES)
 
-    async def run(self, steps: Steps[T], limited: bool = True) -> T:
+    async def run_steps(self, steps: Steps[T], limited: bool = True) -> T:
         """Run a generator to completion, alternating with the generators of other requests, and return its result.
 
         No other task runs between the generator's last step and the return of this method.
@@ -62,21 +62,21 @@ class Pacer:
                     result: T = end.value
                     return result
 
-    async def run_stored(self, daemon: MasterInterface, make: Callable[[], Steps[T]], limited: bool = True) -> T:
+    async def run_and_wait_for_commit(self, daemon: MasterInterface, make: Callable[[], Steps[T]], limited: bool = True) -> T:
         """Build a response with the generator that `make` creates. Return the response once the cluster state is saved in the store.
 
         While the generator runs, the master may lose leadership or reload its state. The response could then show changes that were never
         saved. In that case, the response is discarded and built again.
         """
 
-        def attempt() -> Steps[tuple[T, bool, bool]]:
+        def build_and_check_leadership() -> Steps[tuple[T, bool, bool]]:
             status, cluster = daemon.status(), daemon.cluster()
             result = yield from make()
             return result, cluster is not None, daemon.status() is status and daemon.cluster() is cluster
 
         while True:
-            result, leads, current = await self.run(attempt(), limited)
-            if current and (not leads or await daemon.settled()):
+            result, leads, current = await self.run_steps(build_and_check_leadership(), limited)
+            if current and (not leads or await daemon.wait_until_stored()):
                 return result
             del result
 
@@ -86,7 +86,7 @@ class Pacer:
         `build` receives the size limit in bytes, or None for no limit. It may raise BodyTooLarge to stop early.
         """
         with contextlib.suppress(BodyTooLarge):
-            return web.Response(body=_joined(await build(LARGE_BYTES)), headers=JSON_HEADERS)
+            return web.Response(body=_join_small_body(await build(LARGE_BYTES)), headers=JSON_HEADERS)
         try:
             async with asyncio.timeout(SLOT_TIMEOUT_S):
                 await self._large.acquire()
@@ -100,7 +100,7 @@ class Pacer:
             if request.transport is None:
                 # The client disconnected while it waited, so building the body would be wasted work.
                 return web.Response(status=503)
-            return await _stream(request, await build(None))
+            return await _stream_chunks(request, await build(None))
         finally:
             self._large.release()
 
@@ -108,21 +108,21 @@ class Pacer:
 PACER = web.AppKey("pacer", Pacer)
 
 
-def pacer_of(app: web.Application) -> Pacer:
+def get_or_create_pacer(app: web.Application) -> Pacer:
     """Return the application's pacer. Creates the pacer if the application has none yet."""
     if PACER not in app:
         app[PACER] = Pacer()
     return app[PACER]
 
 
-def _joined(chunks: Chunks) -> bytes:
+def _join_small_body(chunks: Chunks) -> bytes:
     """Join the chunks of a small body. Raises BodyTooLarge if the body exceeds LARGE_BYTES."""
     if sum(map(len, chunks)) > LARGE_BYTES:
         raise BodyTooLarge
     return b"".join(chunks)
 
 
-async def _stream(request: web.Request, chunks: Chunks) -> web.StreamResponse:
+async def _stream_chunks(request: web.Request, chunks: Chunks) -> web.StreamResponse:
     """Send a body as fast as the client reads it, with at most one write per event loop iteration. This empties `chunks`."""
     response = web.StreamResponse(headers=JSON_HEADERS)
     response.content_length = sum(map(len, chunks))

@@ -16,10 +16,10 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import TypeVar
 
-from ..core.entities import Application, Driver, written
+from ..core.entities import Application, Driver, json_size_bytes
 from .json_body import JsonBody, encode_object, encode_value
 from .responses import BadBody
-from .steps import Steps, scan
+from .steps import Steps, visit_in_batches
 
 E = TypeVar("E", Driver, Application)
 
@@ -43,7 +43,7 @@ class Selection:
     state: str = ""
 
 
-def parse_selection(query: Mapping[str, str]) -> Selection:
+def parse_paging_parameters(query: Mapping[str, str]) -> Selection:
     """Return the `limit`, `after` and `state` parameters. Raises BadBody."""
     limit, after = query.get("limit"), Selection().after
     if limit is not None and not re.fullmatch(r"[1-9][0-9]{0,8}", limit):
@@ -56,7 +56,7 @@ def parse_selection(query: Mapping[str, str]) -> Selection:
     return Selection(None if limit is None else int(limit), after, query.get("state", "").upper())
 
 
-def listing(
+def encode_listing_page(
     name: str,
     active: Mapping[str, E],
     completed: Mapping[str, E],
@@ -66,14 +66,14 @@ def listing(
 ) -> Steps[JsonBody]:
     """Encode the selected entities as the field `name`. With a limit, the field `next` is the cursor of the next page, or null."""
     entities, history = list(active.values()), list(completed.values())
-    del entities[: bisect_right(entities, selection.after, key=_active_position)]
-    del history[: bisect_right(history, selection.after, key=_completed_position)]
+    del entities[: bisect_right(entities, selection.after, key=_active_entity_sort_key)]
+    del history[: bisect_right(history, selection.after, key=_completed_entity_sort_key)]
     if selection.state:
-        entities = yield from _in_state(entities, selection.state)
-        history = yield from _in_state(history, selection.state)
+        entities = yield from _filter_by_state(entities, selection.state)
+        history = yield from _filter_by_state(history, selection.state)
     cursor: str | None = None
 
-    def rows() -> Iterator[Mapping[str, object]]:
+    def generate_page_rows() -> Iterator[Mapping[str, object]]:
         nonlocal cursor
         size = 0
         for count, entity in enumerate(chain(entities, history), 1):
@@ -82,25 +82,25 @@ def listing(
                 yield row
             if selection.limit is None:
                 continue
-            size += ROW_BYTES + written(*(value for value in row.values() if isinstance(value, str)))
+            size += ROW_BYTES + json_size_bytes(*(value for value in row.values() if isinstance(value, str)))
             if (count == selection.limit or size >= PAGE_BYTES) and count < len(entities) + len(history):
-                position = _active_position(entity) if count <= len(entities) else _completed_position(entity)
+                position = _active_entity_sort_key(entity) if count <= len(entities) else _completed_entity_sort_key(entity)
                 cursor = "-".join(map(str, position))
                 return
 
-    body = yield from encode_object({name: rows()}, max_bytes)
+    body = yield from encode_object({name: generate_page_rows()}, max_bytes)
     return body if selection.limit is None else JsonBody({**body.fields, "next": encode_value(cursor)})
 
 
-def _in_state(entities: list[E], state: str) -> Steps[list[E]]:
+def _filter_by_state(entities: list[E], state: str) -> Steps[list[E]]:
     found: list[E] = []
-    yield from scan(entities, lambda batch: found.extend([entity for entity in batch if entity.state == state]))
+    yield from visit_in_batches(entities, lambda batch: found.extend([entity for entity in batch if entity.state == state]))
     return found
 
 
-def _active_position(entity: Driver | Application) -> Position:
+def _active_entity_sort_key(entity: Driver | Application) -> Position:
     return (0, 0, entity.number)
 
 
-def _completed_position(entity: Driver | Application) -> Position:
+def _completed_entity_sort_key(entity: Driver | Application) -> Position:
     return (1, entity.end_order, entity.number)

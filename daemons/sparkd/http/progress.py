@@ -21,7 +21,7 @@ from ..core.job_progress import MAX_JOBS, JobProgress, merge_stages
 from ..core.states import ExecutorState
 from ..core.values import Json
 from ..settings import TlsFiles
-from ..util.clock import wall_ms
+from ..util.clock import unix_time_ms
 from ..util.tasks import Tasks
 from .interfaces import MasterInterface
 from .proxy.status_api import fetch_stages
@@ -42,7 +42,7 @@ class _Result:
 
 
 def _is_starting(application: Application) -> bool:
-    return abs(wall_ms() - application.registered_ms) < MIN_AGE_MS
+    return abs(unix_time_ms() - application.registered_ms) < MIN_AGE_MS
 
 
 class ProgressCache:
@@ -59,46 +59,46 @@ class ProgressCache:
         self._start_lock = asyncio.Lock()
         self._tasks = Tasks("progress")
 
-    def get(self, application: Application) -> JobProgress | None:
+    def get_cached_progress(self, application: Application) -> JobProgress | None:
         """Return the cached stages with the current number of executors, or None if the application has ended."""
-        if application.state.final:
+        if application.state.is_final:
             return None
         executors = sum(executor.state is ExecutorState.RUNNING for executor in application.executors.values())
         if not application.description.web_ui:
             return JobProgress(executors, problem="Spark's UI is off")
-        if self._now_s() - self._fetched_s(application) < EXPIRY_S:
+        if self._now_s() - self._last_fetch_time_s(application) < EXPIRY_S:
             return replace(self._results[application.id].progress, executors=executors)
         return JobProgress(executors, pending=True)
 
-    def request(self, applications: Iterable[Application], limit: int = MAX_JOBS) -> None:
+    def start_fetches(self, applications: Iterable[Application], limit: int = MAX_JOBS) -> None:
         """Start up to `limit` fetches. Missing and old results come first, so repeated calls update all the applications."""
         oldest_s = self._now_s() - EXPIRY_S
         self._results = {app_id: result for app_id, result in self._results.items() if result.fetched_s > oldest_s}
         outdated = {application.id: application for application in applications if self._needs_fetch(application)}
-        for application in sorted(outdated.values(), key=self._fetched_s)[:limit]:
-            self._fetches[application.id] = self._tasks.spawn(self._update(application))
+        for application in sorted(outdated.values(), key=self._last_fetch_time_s)[:limit]:
+            self._fetches[application.id] = self._tasks.spawn(self._fetch_and_cache(application))
 
-    async def refresh(self, applications: Collection[Application], wait_s: float) -> None:
-        """Call `request`, and wait up to `wait_s` for the results."""
-        self.request(applications)
+    async def fetch_and_wait(self, applications: Collection[Application], wait_s: float) -> None:
+        """Call `start_fetches`, and wait up to `wait_s` for the results."""
+        self.start_fetches(applications)
         fetches = [self._fetches[application.id] for application in applications if application.id in self._fetches]
         if fetches and wait_s:
             await asyncio.wait(fetches, timeout=wait_s)
 
     def close(self) -> None:
         """Cancel the unfinished fetches."""
-        self._tasks.cancel()
+        self._tasks.cancel_all()
 
-    def _fetched_s(self, application: Application) -> float:
+    def _last_fetch_time_s(self, application: Application) -> float:
         result = self._results.get(application.id)
         return result.fetched_s if result else -math.inf
 
     def _needs_fetch(self, application: Application) -> bool:
-        if not application.description.web_ui or application.state.final or _is_starting(application):
+        if not application.description.web_ui or application.state.is_final or _is_starting(application):
             return False
-        return application.id not in self._fetches and self._now_s() - self._fetched_s(application) >= self._refresh_s
+        return application.id not in self._fetches and self._now_s() - self._last_fetch_time_s(application) >= self._refresh_s
 
-    async def _update(self, application: Application) -> None:
+    async def _fetch_and_cache(self, application: Application) -> None:
         try:
             async with self._start_lock:
                 await asyncio.sleep(START_INTERVAL_S)
@@ -108,16 +108,16 @@ class ProgressCache:
             del self._fetches[application.id]
 
 
-async def _fetch_running(tls: TlsFiles | None, application: Application) -> JobProgress:
+async def _fetch_running_stages(tls: TlsFiles | None, application: Application) -> JobProgress:
     return await fetch_stages(tls, application, ["active"])
 
 
-async def _fetch_timeline(tls: TlsFiles | None, application: Application) -> JobProgress:
+async def _fetch_timeline_stages(tls: TlsFiles | None, application: Application) -> JobProgress:
     """Return the newest started stages, and the running stages even if they are older."""
     newest = await fetch_stages(tls, application, ["active", "complete", "failed"])
     if not newest.truncated:
         return newest
-    return merge_stages(newest, await _fetch_running(tls, application))
+    return merge_stages(newest, await _fetch_running_stages(tls, application))
 
 
 class ProgressSource:
@@ -129,38 +129,38 @@ class ProgressSource:
     def __init__(self, daemon: MasterInterface) -> None:
         self._daemon = daemon
         tls = daemon.settings.web.tls
-        self.rows = ProgressCache(partial(_fetch_running, tls), refresh_s=10.0)
-        self.job = ProgressCache(partial(_fetch_running, tls), refresh_s=1.0)
-        self.timeline = ProgressCache(partial(_fetch_timeline, tls), refresh_s=5.0)
+        self.rows = ProgressCache(partial(_fetch_running_stages, tls), refresh_s=10.0)
+        self.job = ProgressCache(partial(_fetch_running_stages, tls), refresh_s=1.0)
+        self.timeline = ProgressCache(partial(_fetch_timeline_stages, tls), refresh_s=5.0)
 
     async def close(self, _: web.Application) -> None:
         """Cancel the unfinished fetches."""
         for cache in (self.rows, self.job, self.timeline):
             cache.close()
 
-    async def describe(self, cluster: Cluster, ids: Sequence[str], wait_s: float) -> Json:
+    async def fetch_progress_json(self, cluster: Cluster, ids: Sequence[str], wait_s: float) -> Json:
         """Return the body of GET progress. `cluster` is the client's view of the cluster. Raises BadBody."""
         if not 1 <= len(ids) <= MAX_JOBS:
             raise BadBody(400, f"The request has {len(ids)} id parameters. Pass from 1 to {MAX_JOBS} driver or application ids.")
-        known = [job_id for job_id in ids if cluster.driver(job_id) or cluster.application(job_id)]
-        applications = _find_applications(cluster, known)
+        known = [job_id for job_id in ids if cluster.find_driver(job_id) or cluster.find_application(job_id)]
+        applications = _find_active_applications(cluster, known)
         cache = self.job if len(ids) == 1 else self.rows
-        await cache.refresh(applications.values(), wait_s)
+        await cache.fetch_and_wait(applications.values(), wait_s)
         jobs: dict[str, Json] = {}
         for job_id in known:
             progress = _progress_json(cache, applications[job_id]) if job_id in applications else None
-            jobs[job_id] = {"url": self._page_url(cluster, job_id), "progress": progress}
+            jobs[job_id] = {"url": self._job_page_url(cluster, job_id), "progress": progress}
         return {"jobs": jobs}
 
-    def _page_url(self, cluster: Cluster, job_id: str) -> str:
+    def _job_page_url(self, cluster: Cluster, job_id: str) -> str:
         public_url = self._daemon.settings.web.proxy or ""
         base = public_url if "://" in public_url else self._daemon.address().web_ui
-        if cluster.driver(job_id):
+        if cluster.find_driver(job_id):
             return f"{base}/driver/?{urlencode({'driverId': job_id})}"
         return f"{base}/app/?{urlencode({'appId': job_id})}"
 
 
-def _find_applications(cluster: Cluster, ids: Sequence[str]) -> dict[str, Application]:
+def _find_active_applications(cluster: Cluster, ids: Sequence[str]) -> dict[str, Application]:
     """Return the active application for each id that has one. For an active driver, this is its newest application."""
     active = cluster.applications
     applications = {job_id: active[job_id] for job_id in ids if job_id in active}
@@ -173,16 +173,21 @@ def _find_applications(cluster: Cluster, ids: Sequence[str]) -> dict[str, Applic
 
 
 def _progress_json(cache: ProgressCache, application: Application) -> Json:
-    progress = cache.get(application)
+    progress = cache.get_cached_progress(application)
     if progress is None:
         return None
-    return {"application": application.id, "brief": progress.brief, "summary": progress.summary, **asdict(progress)}
+    return {
+        "application": application.id,
+        "brief": progress.short_progress_text,
+        "summary": progress.progress_summary_line,
+        **asdict(progress),
+    }
 
 
 PROGRESS = web.AppKey("progress", ProgressSource)
 
 
-def progress_of(app: web.Application, daemon: MasterInterface) -> ProgressSource:
+def get_or_create_progress_source(app: web.Application, daemon: MasterInterface) -> ProgressSource:
     """Return the server's progress source. Creates the source if the server has none yet."""
     if PROGRESS not in app:
         app[PROGRESS] = ProgressSource(daemon)

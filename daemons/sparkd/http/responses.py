@@ -14,8 +14,8 @@ from aiohttp import web
 from ..coordination.api import RECORD_LIMIT, MasterAddress
 from ..core.values import Epoch, Json
 from .interfaces import MasterInterface
-from .pacing import pacer_of
-from .steps import Steps, single_step
+from .pacing import get_or_create_pacer
+from .steps import Steps, run_as_single_step
 
 #: Hard limit for a request body in bytes, regardless of configuration. JSON escaping can double the size of a record.
 BODY_LIMIT = 2 * RECORD_LIMIT
@@ -28,28 +28,30 @@ NO_STORE = {"Cache-Control": "no-store"}
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
-def stored(daemon: MasterInterface, make: Callable[[web.Request], web.Response]) -> Handler:
+def respond_after_commit(daemon: MasterInterface, make: Callable[[web.Request], web.Response]) -> Handler:
     """Return a handler that builds a response with `make`, and delays the response until the cluster state is saved in the state store."""
 
-    async def handler(request: web.Request) -> web.Response:
-        return await pacer_of(request.app).run_stored(daemon, lambda: single_step(partial(make, request)), limited=False)
+    async def handle_request(request: web.Request) -> web.Response:
+        return await get_or_create_pacer(request.app).run_and_wait_for_commit(
+            daemon, lambda: run_as_single_step(partial(make, request)), limited=False
+        )
 
-    return handler
+    return handle_request
 
 
-def stored_steps(daemon: MasterInterface, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
-    """Like `stored`, but `make` is a generator that builds the response incrementally, so that it does not block the event loop."""
+def respond_in_steps_after_commit(daemon: MasterInterface, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
+    """Like `respond_after_commit`, but `make` is a generator that builds the response incrementally, so that it does not block the event loop."""
 
-    def steps(request: web.Request) -> Steps[web.Response]:
+    def build_unless_disconnected(request: web.Request) -> Steps[web.Response]:
         if request.transport is None:
             # The client disconnected while its request was queued. Skip building the response, so that queued requests are served sooner.
             return web.Response(status=503)
         return (yield from make(request))
 
-    async def handler(request: web.Request) -> web.Response:
-        return await pacer_of(request.app).run_stored(daemon, partial(steps, request))
+    async def handle_request(request: web.Request) -> web.Response:
+        return await get_or_create_pacer(request.app).run_and_wait_for_commit(daemon, partial(build_unless_disconnected, request))
 
-    return handler
+    return handle_request
 
 
 class BadBody(Exception):
@@ -115,11 +117,11 @@ async def read_body(request: web.Request, limit: int, timeout_s: float = BODY_TI
     return bytes(body)
 
 
-def _no_constant(name: str) -> Json:
+def _reject_nan_and_infinity(name: str) -> Json:
     raise ValueError(name)
 
 
-_DECODER = json.JSONDecoder(parse_constant=_no_constant)
+_DECODER = json.JSONDecoder(parse_constant=_reject_nan_and_infinity)
 
 
 def parse_json(body: bytes) -> Any:
@@ -129,7 +131,7 @@ def parse_json(body: bytes) -> Any:
         # Python 3.14 parses nesting that is deeper than Python code can traverse. The check raises RecursionError for such a value.
         may_be_too_deep = body.count(b"[") + body.count(b"{") > sys.getrecursionlimit()
         if b"\\u" in body or may_be_too_deep:
-            _check_texts(found)
+            _reject_lone_surrogates(found)
         return found
     except UnicodeDecodeError:
         raise BadBody(400, "The request body is not UTF-8.") from None
@@ -141,14 +143,14 @@ def parse_json(body: bytes) -> Any:
         ) from None
 
 
-def _check_texts(value: Json) -> None:
+def _reject_lone_surrogates(value: Json) -> None:
     """Raise ValueError for strings with lone surrogates, which JSON escapes can produce but UTF-8 cannot encode."""
     if isinstance(value, str):
         value.encode()  # UnicodeEncodeError is a ValueError
     elif isinstance(value, dict):
         for key, item in value.items():
             key.encode()
-            _check_texts(item)
+            _reject_lone_surrogates(item)
     elif isinstance(value, list):
         for item in value:
-            _check_texts(item)
+            _reject_lone_surrogates(item)

@@ -15,13 +15,13 @@ from .steps import Budget, Steps
 TAIL_BYTES, STORE_SHARE = 64 * 1024, 1 / 4
 
 
-def pack(name: str, tails: Mapping[str, LogSlice]) -> bytes:
+def pack_log_tails(name: str, tails: Mapping[str, LogSlice]) -> bytes:
     """Return the file for the attempt `name`: a line with the byte range of each stream, and then the bytes."""
     ranges = {stream: (tail.begin, tail.end) for stream, tail in tails.items()}
     return b"".join((json.dumps([name, ranges]).encode(), b"\n", *(tail.text for tail in tails.values())))
 
 
-def read(path: Path, stream: str, offset: int | None, length: int) -> LogSlice:
+def read_log_slice(path: Path, stream: str, offset: int | None, length: int) -> LogSlice:
     """Return a part of a stream, with the offsets of the original log. Raises OSError, ValueError."""
     head, _, data = path.read_bytes().partition(b"\n")
     for name, (first, total) in json.loads(head)[1].items():
@@ -33,7 +33,7 @@ def read(path: Path, stream: str, offset: int | None, length: int) -> LogSlice:
     raise ValueError(f"{path} has no {stream}")
 
 
-def in_use(drivers: Iterable[Driver], store_bytes: int, budget: Budget) -> Steps[dict[str, int]]:
+def select_logs_to_keep(drivers: Iterable[Driver], store_bytes: int, budget: Budget) -> Steps[dict[str, int]]:
     """Return the files to keep for these drivers, which come newest first. Above the limit, the largest user loses the oldest files."""
     used: Counter[str] = Counter()
     ranked, kept, left = [], {}, store_bytes * STORE_SHARE
@@ -42,11 +42,11 @@ def in_use(drivers: Iterable[Driver], store_bytes: int, budget: Budget) -> Steps
             if attempt.log_bytes:
                 used[driver.description.owner] += attempt.log_bytes
                 ranked.append((used[driver.description.owner], attempt.log, attempt.log_bytes))
-        if budget.spend(1 + 2 * len(driver.past)):
+        if budget.spend_and_check_exhausted(1 + 2 * len(driver.past)):
             yield
     for _, digest, size in sorted(ranked):
         if (left := left - size) >= 0:
             kept[digest] = size
-        if budget.spend(1):
+        if budget.spend_and_check_exhausted(1):
             yield
     return kept

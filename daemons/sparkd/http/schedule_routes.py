@@ -19,17 +19,17 @@ from ..core.cluster import Cluster
 from ..core.revocations import fingerprint
 from ..core.schedule_records import Schedule
 from ..core.values import Json
-from ..core.visibility import visible
+from ..core.visibility import cluster_view_for_client
 from ..errors import NotAlive, NotDurable, ScheduleError
 from ..schedules import backfills, cron, placeholders, rules, submission
 from ..schedules.status import Change, Status
-from ..util.clock import wall_ms
+from ..util.clock import unix_time_ms
 from ..util.http_headers import USER_HEADER
 from . import scope
-from .descriptions import parse_description, parse_list
+from .descriptions import parse_description, parse_string_list
 from .interfaces import MasterInterface
 from .responses import BadBody, json_response
-from .security.access import identity_of
+from .security.access import request_identity
 from .steps import Steps
 from .uploads import Uploads
 
@@ -49,7 +49,7 @@ def list_statuses(daemon: MasterInterface, cluster: Cluster) -> Steps[list[Statu
 
 def visible_settings(schedule: Schedule, request: web.Request) -> dict[str, str]:
     """Return a schedule's redacted arguments and settings if the client may change the schedule, and otherwise nothing."""
-    return submission.describe(schedule) if ownership.may_change(identity_of(request), schedule.owner) else {}
+    return submission.describe_settings(schedule) if ownership.may_change_work(request_identity(request), schedule.owner) else {}
 
 
 def request_fingerprint(request_id: str) -> str:
@@ -63,41 +63,41 @@ class ScheduleActions:
     def __init__(self, daemon: MasterInterface) -> None:
         self._daemon = daemon
 
-    def find(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> Schedule:
+    def find_permitted_schedule(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> Schedule:
         """Return the schedule in the request's path, if it exists and the client has the permission."""
         name, cluster = request.match_info["name"], self._daemon.cluster()
         if cluster is None:
             raise NotAlive(self._daemon.status(), self._daemon.leader())
         schedule = cluster.schedules.get(name)
-        if schedule is None or not ownership.may_read(identity_of(request), schedule.owner):
-            raise ScheduleError.unknown(name)
-        if not may(identity_of(request), schedule.owner):
+        if schedule is None or not ownership.may_read_work(request_identity(request), schedule.owner):
+            raise ScheduleError.schedule_not_found(name)
+        if not may(request_identity(request), schedule.owner):
             raise ScheduleError(403, f"The schedule {name} belongs to {schedule.owner}. Only its owner and operators may change it.")
         return schedule
 
     async def pause(self, request: web.Request) -> Status:
         """Pause a schedule."""
-        with _audited("schedule_pause", request, stores=True):
-            return await self._daemon.schedules.pause(self.find(request, ownership.may_operate).name)
+        with _audit_action("schedule_pause", request, stores=True):
+            return await self._daemon.schedules.pause(self.find_permitted_schedule(request, ownership.may_kill_or_pause_work).name)
 
     async def resume(self, request: web.Request, rewind: bool) -> Change:
         """Resume a paused or blocked schedule."""
-        with _audited("schedule_resume", request, stores=True):
-            name = self.find(request, ownership.may_operate).name
-            return await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)), rewind)
+        with _audit_action("schedule_resume", request, stores=True):
+            name = self.find_permitted_schedule(request, ownership.may_kill_or_pause_work).name
+            return await self._daemon.schedules.resume(name, ownership.may_administer(request_identity(request)), rewind)
 
-    async def run(self, request: web.Request, runs: backfills.Request) -> backfills.Accepted:
+    async def request_runs(self, request: web.Request, runs: backfills.Request) -> backfills.Accepted:
         """Start or queue runs."""
-        with _audited("schedule_run", request, stores=True):
-            schedule = self.find(request, ownership.may_operate)
+        with _audit_action("schedule_run", request, stores=True):
+            schedule = self.find_permitted_schedule(request, ownership.may_kill_or_pause_work)
             if runs.arguments:
                 self._require_owner(request, schedule)
-            return await self._daemon.schedules.run(schedule.name, runs)
+            return await self._daemon.schedules.request_manual_runs(schedule.name, runs)
 
     def _require_owner(self, request: web.Request, schedule: Schedule) -> None:
         """Reject arguments from anyone but the owner, because they can make a program run other code under the owner's account."""
-        owner = ownership.runs_as(schedule.owner)
-        if self._daemon.settings.separate_users and scope.owner_of(self._daemon, request) != owner:
+        owner = ownership.run_as_user_name(schedule.owner)
+        if self._daemon.settings.separate_users and scope.submission_owner(self._daemon, request) != owner:
             raise ScheduleError(403, f"Only {owner}, who owns the schedule, may pass arguments to a run. Repeat the run without arguments.")
 
 
@@ -111,13 +111,13 @@ class ScheduleRoutes:
         self._read_body = read_body
         self._actions = ScheduleActions(daemon)
 
-    def _name(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> str:
+    def _permitted_schedule_name(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> str:
         """Return the name in the request's path, if that schedule exists and the client has the permission."""
-        return self._actions.find(request, may).name
+        return self._actions.find_permitted_schedule(request, may).name
 
-    def list(self, request: web.Request) -> Steps[web.Response]:
+    def list_schedules(self, request: web.Request) -> Steps[web.Response]:
         """Respond with all visible schedules, without their runs."""
-        statuses = yield from list_statuses(self._daemon, visible(self._cluster(), identity_of(request)))
+        statuses = yield from list_statuses(self._daemon, cluster_view_for_client(self._cluster(), request_identity(request)))
         rows = []
         for status in statuses:
             row = dataclasses.asdict(dataclasses.replace(status, runs=()))
@@ -126,60 +126,60 @@ class ScheduleRoutes:
             yield  # Converting a schedule with many failures takes more than 1 ms.
         return json_response({"schedules": rows})
 
-    def show(self, request: web.Request) -> web.Response:
+    def get_schedule(self, request: web.Request) -> web.Response:
         """Respond with one schedule."""
-        name = self._name(request, ownership.may_read)
+        name = self._permitted_schedule_name(request, ownership.may_read_work)
         settings = visible_settings(self._cluster().schedules[name], request)
         return json_response({**dataclasses.asdict(self._daemon.schedules.status(name)), "settings": settings})
 
-    async def deploy(self, request: web.Request) -> web.Response:
+    async def deploy_schedule(self, request: web.Request) -> web.Response:
         """Create or update a schedule."""
         body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy", "dry_run", "notify"}, False)
-        if _flag(body, "dry_run"):
-            return await self._deploy(self._parse(request, body), dry_run=True)
-        with _audited("schedule_deploy", request):
-            schedule = self._parse(request, body)
+        if _parse_bool_field(body, "dry_run"):
+            return await self._deploy_and_respond(self._parse_schedule(request, body), dry_run=True)
+        with _audit_action("schedule_deploy", request):
+            schedule = self._parse_schedule(request, body)
             self._daemon.schedules.validate(schedule)  # A client must not upload the files of an invalid schedule.
         if schedule.uploads:
-            pending = await self._uploads.check(self._cluster(), schedule.uploads, schedule.single_copy, schedule.owner)
+            pending = await self._uploads.ensure_files_replicated(self._cluster(), schedule.uploads, schedule.single_copy, schedule.owner)
             if pending is not None:
                 return pending
-        with _audited("schedule_deploy", request, stores=True):
-            response = await self._deploy(schedule, dry_run=False)
-        await self._uploads.pin_now()
+        with _audit_action("schedule_deploy", request, stores=True):
+            response = await self._deploy_and_respond(schedule, dry_run=False)
+        await self._uploads.pin_schedule_files()
         return response
 
-    async def _deploy(self, schedule: Schedule, dry_run: bool) -> web.Response:
+    async def _deploy_and_respond(self, schedule: Schedule, dry_run: bool) -> web.Response:
         previous = self._cluster().schedules.get(schedule.name)
         created = previous is None or bool(previous.removed_owner)
         change = await self._daemon.schedules.deploy(schedule, dry_run)
         changes = [dataclasses.asdict(difference) for difference in change.differences]
         return json_response({**_describe_change(change), "created": created, "changes": changes})
 
-    def _parse(self, request: web.Request, body: Mapping[str, Json]) -> Schedule:
+    def _parse_schedule(self, request: web.Request, body: Mapping[str, Json]) -> Schedule:
         name = request.match_info["name"]
-        expression = cron.normalize(_text(body, "cron", ""))
-        zone = cron.normalize_zone(_text(body, "time_zone", cron.DEFAULT_ZONE))
+        expression = cron.normalize_expression(_parse_string_field(body, "cron", ""))
+        zone = cron.normalize_time_zone_name(_parse_string_field(body, "time_zone", cron.DEFAULT_ZONE))
         claimed = unquote(request.headers.get(USER_HEADER, ""))
         job = body.get("description")
-        parsed = parse_description(placeholders.unmarked(job) if isinstance(job, dict) else job)
-        description = scope.submitted(self._daemon, request, parsed, claimed)
-        if why := schedule_records.name_problem(name) or rules.submission_problem(description):
+        parsed = parse_description(placeholders.without_date_formats_flag(job) if isinstance(job, dict) else job)
+        description = scope.add_submitter_and_owner(self._daemon, request, parsed, claimed)
+        if why := schedule_records.validate_schedule_name(name) or rules.validate_scheduled_submission(description):
             raise ScheduleError(400, why)
         try:
-            cron.validate(expression, zone, wall_ms() // 1000)
+            cron.validate_expression(expression, zone, unix_time_ms() // 1000)
         except cron.CronError as error:
             raise ScheduleError(400, f"{error}.") from None
         return Schedule(
             name,
             expression,
             zone,
-            placeholders.marked(body["description"]),
+            placeholders.with_date_formats_flag(body["description"]),
             uploads=description.uploads,
             single_copy=body.get("single_copy") is True,
             owner=description.owner,
             submitted_by=description.submitted_by,
-            notify=_text(body, "notify", ""),
+            notify=_parse_string_field(body, "notify", ""),
         )
 
     async def pause(self, request: web.Request) -> web.Response:
@@ -190,41 +190,43 @@ class ScheduleRoutes:
     async def resume(self, request: web.Request) -> web.Response:
         """Resume a paused or blocked schedule."""
         body = await self._read_body(request, {"rewind"}, True)
-        return json_response(_describe_change(await self._actions.resume(request, _flag(body, "rewind"))))
+        return json_response(_describe_change(await self._actions.resume(request, _parse_bool_field(body, "rewind"))))
 
     async def delete(self, request: web.Request) -> web.Response:
         """Delete a schedule."""
         await self._read_body(request, set(), True)
-        with _audited("schedule_delete", request, stores=True):
-            name = self._name(request, ownership.may_change)
+        with _audit_action("schedule_delete", request, stores=True):
+            name = self._permitted_schedule_name(request, ownership.may_change_work)
             await self._daemon.schedules.delete(name)
         return json_response({"name": name})
 
-    async def run(self, request: web.Request) -> web.Response:
+    async def request_runs(self, request: web.Request) -> web.Response:
         """Start or queue runs."""
-        runs = _parse_runs(await self._read_body(request, {"for", "request_id", "queue", "failed", "arguments"}, True))
-        return json_response(dataclasses.asdict(await self._actions.run(request, runs)))
+        runs = _parse_run_request(await self._read_body(request, {"for", "request_id", "queue", "failed", "arguments"}, True))
+        return json_response(dataclasses.asdict(await self._actions.request_runs(request, runs)))
 
-    async def cancel(self, request: web.Request) -> web.Response:
+    async def cancel_queued_runs(self, request: web.Request) -> web.Response:
         """Cancel queued runs."""
         body = await self._read_body(request, {"request"}, True)
-        with _audited("schedule_cancel", request, stores=True):
-            status, count = await self._daemon.schedules.cancel(self._name(request, ownership.may_operate), _text(body, "request", ""))
+        with _audit_action("schedule_cancel", request, stores=True):
+            status, count = await self._daemon.schedules.cancel_queued_runs(
+                self._permitted_schedule_name(request, ownership.may_kill_or_pause_work), _parse_string_field(body, "request", "")
+            )
         return json_response({**dataclasses.asdict(status), "cancelled": count})
 
 
-def _parse_runs(body: Mapping[str, Json]) -> backfills.Request:
-    request_id = _text(body, "request_id", "") or secrets.token_hex(16)
+def _parse_run_request(body: Mapping[str, Json]) -> backfills.Request:
+    request_id = _parse_string_field(body, "request_id", "") or secrets.token_hex(16)
     runs = backfills.Request(
         id=request_fingerprint(request_id),
-        time=_text(body, "for", ""),
-        failed=_flag(body, "failed"),
-        queue=_flag(body, "queue"),
-        arguments=parse_list(body.get("arguments", []), "arguments"),
+        time=_parse_string_field(body, "for", ""),
+        failed=_parse_bool_field(body, "failed"),
+        queue=_parse_bool_field(body, "queue"),
+        arguments=parse_string_list(body.get("arguments", []), "arguments"),
     )
-    if runs.selects_several and not runs.queue:
+    if runs.can_select_several_times and not runs.queue:
         raise BadBody(400, "queue: must be true for a range and for the failed runs")
-    if why := placeholders.problem(runs.arguments):
+    if why := placeholders.validate_placeholders(runs.arguments):
         raise BadBody(400, f"arguments: {why}")
     return runs
 
@@ -233,14 +235,14 @@ def _describe_change(change: Change) -> dict[str, Json]:
     return {**dataclasses.asdict(change.status), "omitted_time": change.omitted_time, "warning": change.warning}
 
 
-def _text(body: Mapping[str, Json], field: str, default: str) -> str:
+def _parse_string_field(body: Mapping[str, Json], field: str, default: str) -> str:
     value = body.get(field, default)
     if not isinstance(value, str):
         raise BadBody(400, f"{field}: must be a string")
     return value
 
 
-def _flag(body: Mapping[str, Json], field: str) -> bool:
+def _parse_bool_field(body: Mapping[str, Json], field: str) -> bool:
     value = body.get(field, False)
     if not isinstance(value, bool):
         raise BadBody(400, f"{field}: must be true or false")
@@ -248,7 +250,7 @@ def _flag(body: Mapping[str, Json], field: str) -> bool:
 
 
 @contextlib.contextmanager
-def _audited(action: str, request: web.Request, stores: bool = False) -> Iterator[None]:
+def _audit_action(action: str, request: web.Request, stores: bool = False) -> Iterator[None]:
     """Write an audit line if a block fails, or if a block that `stores` a change succeeds."""
     name = request.match_info["name"]
     try:

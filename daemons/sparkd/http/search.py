@@ -12,18 +12,18 @@ _ACCENTS = re.compile("[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\ufe20-\ufe2f]")
 _BASE_LETTERS = {"ø": "o", "ł": "l", "đ": "d", "\N{LATIN SMALL LETTER DOTLESS I}": "i"}
 
 
-def matches(query: str, text: str) -> bool:
+def contains_all_words(query: str, text: str) -> bool:
     """Return whether a text contains every word of a query. A query without words matches every text."""
-    folded = _fold(text)
-    return all(map(folded.__contains__, _words(query)))
+    folded = _fold_case_and_accents(text)
+    return all(map(folded.__contains__, _split_query_words(query)))
 
 
 @functools.lru_cache(maxsize=8)
-def _words(query: str) -> frozenset[str]:
-    return frozenset(_fold(query).split())
+def _split_query_words(query: str) -> frozenset[str]:
+    return frozenset(_fold_case_and_accents(query).split())
 
 
-def _fold(text: str) -> str:
+def _fold_case_and_accents(text: str) -> str:
     if text.isascii():
         return text.lower()
     folded = _ACCENTS.sub("", unicodedata.normalize("NFKD", text).casefold())

@@ -26,7 +26,7 @@ class Budget:
     def __init__(self) -> None:
         self._spent = 0
 
-    def spend(self, units: int) -> bool:
+    def spend_and_check_exhausted(self, units: int) -> bool:
         """Add `units` to the cost so far. Return True if the total has reached STEP_UNITS, in which case the caller must yield."""
         self._spent += units
         if self._spent < STEP_UNITS:
@@ -35,7 +35,7 @@ class Budget:
         return True
 
 
-def finish(steps: Steps[T]) -> T:
+def run_to_completion(steps: Steps[T]) -> T:
     """Run all steps without interruption and return the result."""
     while True:
         try:
@@ -45,13 +45,13 @@ def finish(steps: Steps[T]) -> T:
             return result
 
 
-def single_step(work: Callable[[], T]) -> Steps[T]:
+def run_as_single_step(work: Callable[[], T]) -> Steps[T]:
     """Return the result of `work`, which runs as one step."""
     yield from ()
     return work()
 
 
-def timed(steps: Steps[T], clock: Callable[[], float]) -> Steps[tuple[T, float]]:
+def run_and_measure_time(steps: Steps[T], clock: Callable[[], float]) -> Steps[tuple[T, float]]:
     """Run a generator and return (result, seconds spent in it). Time during which the generator is suspended is not counted."""
     spent = 0.0
     while True:
@@ -64,7 +64,7 @@ def timed(steps: Steps[T], clock: Callable[[], float]) -> Steps[tuple[T, float]]
         yield
 
 
-def scan(items: Sequence[T], visit: Callable[[Sequence[T]], object]) -> Steps[None]:
+def visit_in_batches(items: Sequence[T], visit: Callable[[Sequence[T]], object]) -> Steps[None]:
     """Call `visit` with consecutive batches of the items, and yield to the event loop between batches."""
     for start in range(0, len(items), SCAN_BATCH):
         if start:
@@ -72,11 +72,11 @@ def scan(items: Sequence[T], visit: Callable[[Sequence[T]], object]) -> Steps[No
         visit(items[start : start + SCAN_BATCH])
 
 
-def convert(items: Iterable[T], make: Callable[[T], U], units: Callable[[U], int], budget: Budget) -> Steps[tuple[U, ...]]:
+def map_in_steps(items: Iterable[T], make: Callable[[T], U], units: Callable[[U], int], budget: Budget) -> Steps[tuple[U, ...]]:
     """Return `make(item)` for every item, yielding whenever `budget` is used up. `units` estimates the CPU cost of one result."""
     results = []
     for item in items:
         results.append(make(item))
-        if budget.spend(units(results[-1])):
+        if budget.spend_and_check_exhausted(units(results[-1])):
             yield
     return tuple(results)

@@ -30,14 +30,14 @@ class TlsListener:
 
     def __call__(self) -> asyncio.Protocol:
         """Return the protocol for a new connection."""
-        return _OnConnect(self._accept)
+        return _OnConnect(self._accept_connection)
 
     def close(self) -> None:
         """Close the connections whose handshake is incomplete."""
         for task in self._handshakes:
             task.cancel()
 
-    def _accept(self, transport: asyncio.Transport) -> None:
+    def _accept_connection(self, transport: asyncio.Transport) -> None:
         # A transport cannot read a byte without consuming it. Continue with a duplicate of the socket, which keeps the connection open.
         try:
             connection = transport.get_extra_info("socket").dup()
@@ -45,31 +45,31 @@ class TlsListener:
             return
         finally:
             transport.abort()
-        task = asyncio.create_task(self._start(connection))
+        task = asyncio.create_task(self._detect_tls_and_hand_over(connection))
         self._handshakes.add(task)
-        self._admission.add(task, transport, task.cancel)
-        task.add_done_callback(lambda _: self._finished(task, connection))
+        self._admission.track_connection(task, transport, task.cancel)
+        task.add_done_callback(lambda _: self._clean_up_handshake(task, connection))
 
-    def _finished(self, task: asyncio.Task[None], connection: socket.socket) -> None:
+    def _clean_up_handshake(self, task: asyncio.Task[None], connection: socket.socket) -> None:
         self._handshakes.discard(task)
-        self._admission.remove(task)
+        self._admission.untrack_connection(task)
         connection.close()
 
-    async def _start(self, connection: socket.socket) -> None:
+    async def _detect_tls_and_hand_over(self, connection: socket.socket) -> None:
         """Hand the connection to a new transport, which owns its own duplicate of the socket."""
         loop = asyncio.get_running_loop()
         try:
             async with asyncio.timeout(TIMEOUT_S):
-                if await _first_byte(connection) == TLS_HANDSHAKE:
+                if await _peek_first_byte(connection) == TLS_HANDSHAKE:
                     await loop.connect_accepted_socket(
-                        lambda: _OnConnect(self._serve), connection.dup(), ssl=self._context, ssl_shutdown_timeout=TIMEOUT_S
+                        lambda: _OnConnect(self._attach_http_protocol), connection.dup(), ssl=self._context, ssl_shutdown_timeout=TIMEOUT_S
                     )
                 else:
                     await loop.connect_accepted_socket(self._protocol, connection.dup())
         except OSError as error:  # This includes timeouts and failed handshakes, which are client errors.
             error.__traceback__ = None  # The traceback forms a reference cycle that would keep the TLS buffers until a garbage collection.
 
-    def _serve(self, transport: asyncio.Transport) -> None:
+    def _attach_http_protocol(self, transport: asyncio.Transport) -> None:
         """Create the HTTP protocol after the handshake, so that the server's connection limit counts the connection from its start."""
         protocol = self._protocol()
         transport.set_protocol(protocol)
@@ -87,7 +87,7 @@ class _OnConnect(asyncio.Protocol):
         self._callback(transport)
 
 
-async def _first_byte(connection: socket.socket) -> bytes:
+async def _peek_first_byte(connection: socket.socket) -> bytes:
     """Wait for the first byte and return it without consuming it."""
     loop, readable = asyncio.get_running_loop(), asyncio.Event()
     loop.add_reader(connection, readable.set)

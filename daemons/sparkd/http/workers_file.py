@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 
-def read_entries(path: Path | None) -> list[str] | None:
+def read_worker_hosts(path: Path | None) -> list[str] | None:
     """Return the host of each line, or None if there is no such file. Blocks, and raises OSError."""
     if path is None:
         return None

@@ -26,10 +26,10 @@ STEADY_S = 10.0
 MISCONFIGURED = 2
 
 
-def all_stopped(pid: int) -> bool:
+def are_all_threads_stopped(pid: int) -> bool:
     """Return whether all threads of a process are stopped. SIGSTOP takes effect thread by thread, which is slow on a busy machine."""
     try:
-        return all(shim.stat_fields(int(thread.name))[0] in "TtZX" for thread in Path(f"/proc/{pid}/task").iterdir())
+        return all(shim.read_proc_stat_fields(int(thread.name))[0] in "TtZX" for thread in Path(f"/proc/{pid}/task").iterdir())
     except OSError:  # A thread or the whole process exited during the scan.
         return not Path(f"/proc/{pid}").exists()
 
@@ -86,7 +86,7 @@ class Child:
             except OSError:
                 self._wanted.clear()
                 raise
-            self._watch = threading.Thread(target=self._monitor, name=f"watch-{self.name}", daemon=True)
+            self._watch = threading.Thread(target=self._monitor_and_restart, name=f"watch-{self.name}", daemon=True)
             self._watch.start()
 
     def _spawn(self) -> None:
@@ -105,7 +105,7 @@ class Child:
         if self._on_start:
             self._on_start(self)
 
-    def _monitor(self) -> None:
+    def _monitor_and_restart(self) -> None:
         delay, last = RESTART_DELAY_S
         pause = delay
         while True:
@@ -136,7 +136,7 @@ class Child:
                     self._wanted.clear()
                     return
 
-    def signal(self, number: int) -> None:
+    def send_signal(self, number: int) -> None:
         """Send a signal. Raises ProcessLookupError when the process does not run."""
         with self._lock:
             if not self.pid:
@@ -145,9 +145,9 @@ class Child:
 
     def pause(self) -> None:
         """Send SIGSTOP and wait up to 5 s until all threads have stopped. Raises ProcessLookupError if the process is not running."""
-        self.signal(signal.SIGSTOP)
+        self.send_signal(signal.SIGSTOP)
         end = time.monotonic() + 5.0
-        while not all_stopped(self.pid) and time.monotonic() < end:
+        while not are_all_threads_stopped(self.pid) and time.monotonic() < end:
             time.sleep(0.002)
 
     def kill(self, restart: bool = True) -> None:
@@ -185,7 +185,7 @@ class Child:
         self.kill(restart=False)
         return False
 
-    def tail(self, lines: int = 5) -> str:
+    def read_log_tail(self, lines: int = 5) -> str:
         """Return the last lines of the process's log."""
         try:
             return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
@@ -202,7 +202,7 @@ def _describe_exit(code: int) -> str:
         return f"signal {-code}"
 
 
-def marked(mark: str) -> Iterator[int]:
+def find_cluster_pids(mark: str) -> Iterator[int]:
     """Yield the PIDs of the processes whose environment variable MARK has the value `mark`, except this process."""
     wanted = f"{MARK}={mark}".encode()
     for entry in Path("/proc").iterdir():
@@ -215,7 +215,7 @@ def marked(mark: str) -> Iterator[int]:
             continue  # The process has exited or belongs to another user.
 
 
-def sweep(mark: str, limit_s: float = 5.0) -> int:
+def kill_cluster_processes(mark: str, limit_s: float = 5.0) -> int:
     """Kill all processes whose environment variable MARK has the value `mark`, and return their number.
 
     SIGKILL is sent repeatedly until no such process remains or `limit_s` has passed.
@@ -223,7 +223,7 @@ def sweep(mark: str, limit_s: float = 5.0) -> int:
     ended: set[int] = set()
     end = time.monotonic() + limit_s
     while time.monotonic() < end:
-        found = list(marked(mark))
+        found = list(find_cluster_pids(mark))
         if not found:
             break
         for pid in found:
@@ -236,7 +236,7 @@ def sweep(mark: str, limit_s: float = 5.0) -> int:
     return len(ended)
 
 
-def guard(mark: str) -> subprocess.Popen[bytes]:
+def start_cleanup_guard(mark: str) -> subprocess.Popen[bytes]:
     """Start a guard process, which kills the cluster's processes when this process exits or closes the guard's stdin.
 
     The cluster's processes are those whose environment variable MARK has the value `mark`.
@@ -254,4 +254,4 @@ def guard(mark: str) -> subprocess.Popen[bytes]:
 
 if __name__ == "__main__":
     sys.stdin.buffer.read()  # This returns when the parent closes the pipe or exits.
-    sweep(sys.argv[1])
+    kill_cluster_processes(sys.argv[1])

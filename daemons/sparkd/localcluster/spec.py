@@ -48,7 +48,7 @@ class _Reservations:
         self._descriptors: list[int] = []
         self._unused: list[int] = []
 
-    def take(self, count: int) -> list[int]:
+    def allocate_ports(self, count: int) -> list[int]:
         """Return `count` distinct free ports. Raises UpError."""
         found: list[int] = []
         with self._lock:
@@ -56,12 +56,12 @@ class _Reservations:
                 os.close(self._descriptors.pop(0))
             while len(found) < count:
                 if not self._unused:
-                    self._reserve_block()
+                    self._reserve_port_block()
                 if is_free(port := self._unused.pop(0)):
                     found.append(port)
         return found
 
-    def _reserve_block(self) -> None:
+    def _reserve_port_block(self) -> None:
         blocks = range(*PORTS, self.BLOCK_PORTS)
         for first in random.sample(blocks, len(blocks)):
             with socket.socket(type=socket.SOCK_DGRAM) as reservation, contextlib.suppress(OSError):
@@ -77,7 +77,7 @@ _RESERVATIONS = _Reservations()
 
 def free_ports(count: int) -> list[int]:
     """Return `count` distinct free ports from blocks that this process has reserved. Raises UpError."""
-    return _RESERVATIONS.take(count)
+    return _RESERVATIONS.allocate_ports(count)
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +150,7 @@ class Ports:
                     "Choose another base port"
                 )
         else:
-            numbers = self._usual(shape, servers) if usual else []
+            numbers = self._standard_ports(shape, servers) if usual else []
             if not numbers or not all(map(is_free, numbers)):
                 self.moved = bool(numbers)
                 numbers = free_ports(wanted)
@@ -160,7 +160,7 @@ class Ports:
         self.workers = [Worker(f"worker-{n}", next(each), next(each)) for n in range(1, shape.workers + 1)]
 
     @staticmethod
-    def _usual(shape: Shape, servers: int) -> list[int]:
+    def _standard_ports(shape: Shape, servers: int) -> list[int]:
         zookeeper = [port for n in range(servers) for port in (2181 + n, 2888 + n, 3888 + n)]
         masters = [port for n in range(shape.masters) for port in (7077 + n, 6066 + n, 8080 + 10 * n)]
         return [*zookeeper, *masters, *(port for n in range(shape.workers) for port in (7177 + n, 8180 + n))]

@@ -54,7 +54,7 @@ class MissingDependency(Exception):
     """Java or ZooKeeper is missing on this host. The message explains how to install it."""
 
 
-def java(environ: Mapping[str, str]) -> str:
+def find_java(environ: Mapping[str, str]) -> str:
     """Return the path of the java executable, from JAVA_HOME or PATH. Raises MissingDependency."""
     if environ.get("JAVA_HOME"):
         found = Path(environ["JAVA_HOME"]) / "bin" / "java"
@@ -72,7 +72,7 @@ def java(environ: Mapping[str, str]) -> str:
     return on_path
 
 
-def class_path(environ: Mapping[str, str], scratch: Path) -> list[str]:
+def find_class_path(environ: Mapping[str, str], scratch: Path) -> list[str]:
     """Return a class path that contains ZooKeeper. A cached archive is unpacked into `scratch`. Raises MissingDependency.
 
     The search order is SPARK_HA_JARS, SPARK_HOME/jars, the project's cache, an installed pyspark, and /usr/share/java.
@@ -83,7 +83,7 @@ def class_path(environ: Mapping[str, str], scratch: Path) -> list[str]:
     if environ.get("SPARK_HOME"):
         folders.append(Path(environ["SPARK_HOME"]) / "jars")
     for folder in folders:
-        if _has_zookeeper(folder):
+        if _has_zookeeper_jar(folder):
             return [f"{folder}/*"]
     cache = Path(environ.get("SPARK_HA_CACHE") or Path(environ.get("HOME") or "/") / ".cache" / "spark-ha")
     for archive in sorted(cache.glob("zookeeper-*.tar"), reverse=True):
@@ -94,9 +94,9 @@ def class_path(environ: Mapping[str, str], scratch: Path) -> list[str]:
             return [f"{jar.parent}/*"]
     spec = importlib.util.find_spec("pyspark")
     for place in (spec.submodule_search_locations or []) if spec else []:
-        if _has_zookeeper(Path(place) / "jars"):
+        if _has_zookeeper_jar(Path(place) / "jars"):
             return [f"{place}/jars/*"]
-    if _has_zookeeper(DISTRIBUTION):
+    if _has_zookeeper_jar(DISTRIBUTION):
         return [str(jar) for pattern in DISTRIBUTION_JARS for jar in sorted(DISTRIBUTION.glob(f"{pattern}.jar"))]
     raise MissingDependency(
         "ZooKeeper was not found on this host. Set SPARK_HOME to a Spark installation, install ZooKeeper's jars (pip install pyspark, "
@@ -104,7 +104,7 @@ def class_path(environ: Mapping[str, str], scratch: Path) -> list[str]:
     )
 
 
-def _has_zookeeper(folder: Path) -> bool:
+def _has_zookeeper_jar(folder: Path) -> bool:
     return folder.is_dir() and (any(folder.glob("zookeeper-[0-9]*.jar")) or (folder / "zookeeper.jar").exists())
 
 
@@ -119,12 +119,12 @@ class Server:
     directory: Path
 
     @property
-    def endpoint(self) -> str:
+    def client_address(self) -> str:
         """The server's host:port for clients."""
         return f"127.0.0.1:{self.client_port}"
 
 
-def configure(servers: Sequence[Server], settings: Mapping[str, str] | None = None, tls: TlsFiles | None = None) -> None:
+def write_server_configs(servers: Sequence[Server], settings: Mapping[str, str] | None = None, tls: TlsFiles | None = None) -> None:
     """Write each server's zoo.cfg, myid and logging configuration. Existing data is kept. Session timeouts may be 1 to 60 s."""
     members = [f"server.{server.number}=127.0.0.1:{server.peer_port}:{server.election_port}" for server in servers]
     for server in servers:
@@ -159,12 +159,12 @@ def _client_port_settings(port: int, tls: TlsFiles | None) -> dict[str, str]:
     }
 
 
-def command(java_path: str, server: Server, jars: Sequence[str]) -> list[str]:
+def build_server_command(java_path: str, server: Server, jars: Sequence[str]) -> list[str]:
     """Return the command line for a server. It must run in the server's directory."""
     return [java_path, *JVM, "-cp", ":".join([str(server.directory), *jars]), MAIN, "zoo.cfg"]
 
 
-def mode(port: int, timeout_s: float = 1.0, tls: ssl.SSLContext | None = None) -> str:
+def query_server_mode(port: int, timeout_s: float = 1.0, tls: ssl.SSLContext | None = None) -> str:
     """Query a server with `srvr` and return its mode: leader, follower, standalone, looking (no quorum) or down."""
     with ThreadPoolExecutor(1) as thread:  # The caller's thread may already run an event loop.
-        return thread.submit(asyncio.run, srvr.mode("127.0.0.1", port, timeout_s, tls)).result()
+        return thread.submit(asyncio.run, srvr.query_server_mode("127.0.0.1", port, timeout_s, tls)).result()

@@ -55,10 +55,10 @@ def start_fence_process(record: Path, secret: str, hosts: str = "", tls: ssl.SSL
         os.close(watched)
         return
     os.close(held)
-    _wait_and_fence(watched, master, record, secret, hosts, tls)
+    _fence_after_master_exit(watched, master, record, secret, hosts, tls)
 
 
-def _wait_and_fence(watched: int, master: int, record: Path, secret: str, hosts: str, tls: ssl.SSLContext | None) -> NoReturn:
+def _fence_after_master_exit(watched: int, master: int, record: Path, secret: str, hosts: str, tls: ssl.SSLContext | None) -> NoReturn:
     """Wait until the master's end of the pipe closes, delete the master's election znode (latch), and exit.
 
     The file `record` names the znode. After deleting the znode, this function also deletes the file, unless a new master has overwritten
@@ -68,7 +68,7 @@ def _wait_and_fence(watched: int, master: int, record: Path, secret: str, hosts:
     try:
         for number in IGNORED:
             signal.signal(number, signal.SIG_IGN)
-        session = _keep_session(watched, hosts, secret, tls) if tls else None
+        session = _keep_zookeeper_session_open(watched, hosts, secret, tls) if tls else None
         os.read(watched, 1)
         if fence_and_log(record, secret, LIMIT_S, session) == "fenced" and latchrecord.load(record).pid == master:
             record.unlink()
@@ -78,9 +78,9 @@ def _wait_and_fence(watched: int, master: int, record: Path, secret: str, hosts:
         os._exit(0)
 
 
-def _keep_session(watched: int, hosts: str, secret: str, tls: ssl.SSLContext) -> minimal_client.Session | None:
+def _keep_zookeeper_session_open(watched: int, hosts: str, secret: str, tls: ssl.SSLContext) -> minimal_client.Session | None:
     """Keep a ZooKeeper session open until the pipe `watched` closes. Return the session, or None if no server is connected then."""
-    servers = itertools.cycle(minimal_client.servers(hosts))
+    servers = itertools.cycle(minimal_client.shuffled_server_addresses(hosts))
     session: minimal_client.Session | None = None
     while not select.select([watched], [], [], session.session_s / 3 if session else RECONNECT_S)[0]:
         end = time.monotonic() + RESPONSE_TIMEOUT_S
@@ -89,7 +89,7 @@ def _keep_session(watched: int, hosts: str, secret: str, tls: ssl.SSLContext) ->
                 host, port = next(servers)
                 session = minimal_client.Session(host, port, SESSION_S, secret, USER, end, tls)
             else:
-                session.until(end)
+                session.set_deadline(end)
                 session.ping()
         except (minimal_client.Lost, minimal_client.Denied):
             if session is not None:

@@ -25,25 +25,25 @@ class Suspensions:
         self._total = 0
         self._times_s: list[float] = []
 
-    def record(self, now_s: float) -> None:
+    def record_suspension(self, now_s: float) -> None:
         """Count a suspension."""
         self._total += 1
         if not self._times_s or now_s - self._times_s[-1] >= BURST_S:
-            self._times_s = [*self._recent(now_s), now_s]
+            self._times_s = [*self._recent_suspension_times(now_s), now_s]
 
-    def metrics(self, now_s: float) -> dict[str, float]:
+    def suspension_metrics(self, now_s: float) -> dict[str, float]:
         """Return the number of suspensions since the master started, and within RECENT_S."""
-        return {"suspensions_total": self._total, "suspensions_recent": len(self._recent(now_s))}
+        return {"suspensions_total": self._total, "suspensions_recent": len(self._recent_suspension_times(now_s))}
 
-    def _recent(self, now_s: float) -> list[float]:
+    def _recent_suspension_times(self, now_s: float) -> list[float]:
         return [time_s for time_s in self._times_s if now_s - time_s < RECENT_S]
 
 
-def of_pipelines(counts: MasterCounters, now: Pipeline | None) -> dict[str, float]:
+def pipeline_metrics(counts: MasterCounters, now: Pipeline | None) -> dict[str, float]:
     """Return event and store metrics since the master started. event_seconds_* is the scheduler's processing time for recent events."""
     return {
         "queue_length": len(now) if now is not None else 0,
-        "queue_age_seconds": now.age_s() if now is not None else 0.0,
+        "queue_age_seconds": now.oldest_queued_event_age_s() if now is not None else 0.0,
         "reloads_total": counts.reloads,
         "events_total": counts.events,
         "refused_events_total": counts.failed_events,
@@ -66,7 +66,7 @@ def _quantile(values: Iterable[float], share: float) -> float:
     return ordered[min(len(ordered) - 1, int(len(ordered) * share))] if ordered else 0.0
 
 
-def of_recovery(times: RecoveryTimes) -> dict[str, float]:
+def recovery_metrics(times: RecoveryTimes) -> dict[str, float]:
     """Return how long this master's most recent takeover as leader took. The total runs from election until submissions are accepted."""
     return {
         "recovery_load_seconds": times.load_s,
@@ -76,13 +76,13 @@ def of_recovery(times: RecoveryTimes) -> dict[str, float]:
     }
 
 
-def of_connections(sessions: WorkerSessions, control: ControlCounters) -> dict[str, float]:
+def connection_metrics(sessions: WorkerSessions, control: ControlCounters) -> dict[str, float]:
     """Return the metrics of worker connections, and of connections that were rejected."""
     return {
         "undelivered_commands_total": sessions.undelivered,
         "connections": len(sessions),
-        "connections_registered": sessions.registered(),
+        "connections_registered": sessions.count_registered_workers(),
         "connections_accepted_total": control.accepted,
-        "connections_rejected_total": control.rejected,
+        "connections_rejected_total": control.rejected_total,
         "connections_wrong_secret_total": control.wrong_secret,
     }

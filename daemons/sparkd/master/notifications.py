@@ -22,11 +22,11 @@ from ..core.values import Json
 from ..errors import NotAlive, ScheduleError
 from ..http.interfaces import MasterInterface
 from ..schedules import notifications
-from ..util.background import in_background
-from ..util.clock import boot_s
+from ..util.background import run_in_daemon_thread
+from ..util.clock import seconds_since_boot
 from ..util.secret_urls import build_request, describe_error
 from ..util.tasks import Tasks
-from ..util.tls import system_context
+from ..util.tls import system_ca_context
 
 log = logging.getLogger(__name__)
 
@@ -44,7 +44,7 @@ class UrlsFile:
         self._version: tuple[int, ...] = ()
         self._urls: Mapping[str, str] = {}
 
-    def current(self) -> Mapping[str, str]:
+    def load_current_urls(self) -> Mapping[str, str]:
         """Return the URLs by name."""
         if self._path is None:
             return {}
@@ -83,22 +83,22 @@ class Notifications:
         self._file = UrlsFile(master.settings.notification_urls_file)
         self._receivers: dict[str, _Receiver] = {}  # The key is the URL, so that a corrected URL is tried without a delay.
 
-    def destinations(self) -> dict[str, str]:
+    def last_errors_by_destination(self) -> dict[str, str]:
         """Return the names of the URLs, each with the error of its last request or ""."""
-        return {name: self._receivers[url].error if url in self._receivers else "" for name, url in self._file.current().items()}
+        return {name: self._receivers[url].error if url in self._receivers else "" for name, url in self._file.load_current_urls().items()}
 
-    async def watch(self) -> None:
+    async def run_delivery_loop(self) -> None:
         """Send the notifications while this master leads. Runs until it is cancelled."""
         while True:
             await asyncio.sleep(CHECK_S)
-            self.check()
+            self.start_due_deliveries()
 
-    def check(self) -> list[asyncio.Task[None]]:
+    def start_due_deliveries(self) -> list[asyncio.Task[None]]:
         """Start the requests that are due, and return their tasks."""
         cluster = self._master.cluster()
         if cluster is None:
             return []
-        urls = self._file.current()
+        urls = self._file.load_current_urls()
         pending: dict[str, list[tuple[Schedule, Result]]] = {}
         for schedule in cluster.schedules.values():
             if schedule.outbox and schedule.notify in urls:
@@ -106,31 +106,31 @@ class Notifications:
         self._receivers = {url: self._receivers.get(url, _Receiver()) for url in pending}
         started = []
         for url, receiver in self._receivers.items():
-            if not receiver.is_busy and boot_s() >= receiver.retry_at_s:
+            if not receiver.is_busy and seconds_since_boot() >= receiver.retry_at_s:
                 # Each retry takes the next notification, so that a message that the server rejects does not block the other messages.
                 schedule, result = pending[url][receiver.failures % len(pending[url])]
                 receiver.is_busy = True
-                started.append(self._tasks.spawn(self._deliver(url, receiver, schedule, result)))
+                started.append(self._tasks.spawn(self._deliver_notification(url, receiver, schedule, result)))
         return started
 
-    async def _deliver(self, url: str, receiver: _Receiver, schedule: Schedule, result: Result) -> None:
+    async def _deliver_notification(self, url: str, receiver: _Receiver, schedule: Schedule, result: Result) -> None:
         try:
             # A result that is not stored yet could still be lost in a failover.
-            if await self._master.settled() and (message := await self._build_message(schedule, result)):
-                self._record(receiver, schedule, result, await _post(url, message))
+            if await self._master.wait_until_stored() and (message := await self._build_message(schedule, result)):
+                self._record_delivery_result(receiver, schedule, result, await _post_with_timeout(url, message))
         except Exception:
             log.exception("event=defect where=notifications")
-            self._record(receiver, schedule, result, "internal error; see the leader's log")
+            self._record_delivery_result(receiver, schedule, result, "internal error; see the leader's log")
         finally:
             receiver.is_busy = False
 
-    def _record(self, receiver: _Receiver, schedule: Schedule, result: Result, error: str) -> None:
+    def _record_delivery_result(self, receiver: _Receiver, schedule: Schedule, result: Result, error: str) -> None:
         """Record the outcome of a request. `error` is "" if the server has accepted the message."""
         subject = f"schedule={schedule.name} scheduled_s={result.scheduled_s} notify={schedule.notify}"
         receiver.error = error
         if error:
             receiver.failures += 1
-            receiver.retry_at_s = boot_s() + notifications.retry_delay_s(receiver.failures)
+            receiver.retry_at_s = seconds_since_boot() + notifications.retry_delay_s(receiver.failures)
             log.warning("event=notification_failed %s why=%s", subject, json.dumps(error))
             return
         receiver.failures = 0
@@ -140,20 +140,20 @@ class Notifications:
 
     async def _build_message(self, schedule: Schedule, result: Result) -> dict[str, Json] | None:
         """Return the body of a notification, or None if this master no longer leads."""
-        from ..http.log_relay import Tail, stderr_tail  # Imported lazily, as in Master.start.
+        from ..http.log_relay import Tail, fetch_stderr_tail  # Imported lazily, as in Master.start.
 
         cluster = self._master.cluster()
         if cluster is None:
             return None
-        driver = cluster.driver(result.driver_id)
-        tail = await stderr_tail(self._master, driver) if driver and notifications.shows_stderr(schedule, driver) else Tail()
-        cause = notifications.describe_cause(result, cluster, tail.cause, tail.error)
+        driver = cluster.find_driver(result.driver_id)
+        tail = await fetch_stderr_tail(self._master, driver) if driver and notifications.may_quote_stderr(schedule, driver) else Tail()
+        cause = notifications.describe_failure_cause(result, cluster, tail.cause, tail.error)
         arguments = (*driver.description.argv, *driver.description.arguments) if driver else ()
         # The search for many variables in a long exception must not delay the lease's renewal.
-        cause = await asyncio.to_thread(notifications.redact_cause, cause, schedule.submission, arguments)
-        return notifications.build_message(schedule, result, cause, driver is not None, self._site())
+        cause = await asyncio.to_thread(notifications.redact_failure_cause, cause, schedule.submission, arguments)
+        return notifications.build_message(schedule, result, cause, driver is not None, self._cluster_name_and_web_urls())
 
-    def _site(self) -> notifications.Site:
+    def _cluster_name_and_web_urls(self) -> notifications.Site:
         settings = self._master.settings
         proxy = settings.web.proxy or ""
         if proxy.startswith(("http://", "https://")):
@@ -162,10 +162,10 @@ class Notifications:
         return notifications.Site(settings.cluster_name, list(dict.fromkeys(master.web_ui for master in masters if master.web_ui)))
 
 
-async def _post(url: str, message: Mapping[str, Json]) -> str:
+async def _post_with_timeout(url: str, message: Mapping[str, Json]) -> str:
     """Post a message within TIMEOUT_S. Return the kind of the error, or ""."""
     # The default executor is not used, because hung requests would occupy its few threads.
-    request = asyncio.wrap_future(in_background(lambda: _request(url, json.dumps(message).encode())))
+    request = asyncio.wrap_future(run_in_daemon_thread(lambda: _send_http_request(url, json.dumps(message).encode())))
     await asyncio.wait([request], timeout=TIMEOUT_S)
     return request.result() if request.done() else describe_error(TimeoutError(), TIMEOUT_S)
 
@@ -179,12 +179,12 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
     http_error_301 = http_error_303 = http_error_307 = http_error_308 = http_error_302
 
 
-def _request(url: str, body: bytes) -> str:
+def _send_http_request(url: str, body: bytes) -> str:
     """Send a request, and read only the response's status and headers. Return the kind of the error, or ""."""
     try:
         request = build_request(url)
         request.add_header("Content-Type", "application/json")
-        opener = urllib.request.build_opener(_NoRedirects, urllib.request.HTTPSHandler(context=system_context()))
+        opener = urllib.request.build_opener(_NoRedirects, urllib.request.HTTPSHandler(context=system_ca_context()))
         opener.open(request, body, TIMEOUT_S).close()
     except (OSError, ValueError, http.client.HTTPException) as error:
         return describe_error(error, TIMEOUT_S)

@@ -15,11 +15,11 @@ from ..core import effects as fx
 from ..core import events as ev
 from ..core.cluster import Cluster
 from ..core.drivers import KILLS_PER_STEP
-from ..core.ownership import SHARED_USER, User, runs_as
+from ..core.ownership import SHARED_USER, User, run_as_user_name
 from ..core.values import RunAs
 from ..errors import NotAlive, NotDurable
 from ..spark_peers.permissions import REMOVED, REPLACED
-from ..util.clock import wall_ms
+from ..util.clock import unix_time_ms
 
 #: Seconds between two checks for removed users and replaced secrets.
 CHECK_S = 1.0
@@ -37,13 +37,13 @@ class OwnersMaster(Protocol):
     def cluster(self) -> Cluster | None:
         """Return the cluster state, or None unless this master is the active leader."""
 
-    def post(self, event: ev.Event) -> None:
+    def post_event(self, event: ev.Event) -> None:
         """Submit an event without waiting for its result."""
 
     async def barrier(self) -> None:
         """Wait until all posted events are stored. Raises NotAlive, NotDurable."""
 
-    async def close_revoked(self) -> None:
+    async def close_revoked_connections(self) -> None:
         """Close the connections that authenticated with a revoked secret."""
 
 
@@ -56,48 +56,48 @@ class Owners:
         self._last_known: dict[str, User] = {}
         self._replaced: dict[str, int] = {}  # When this master found a user's new secret (Unix ms), until the older work has ended.
 
-    def current(self) -> UserList:
+    def current_users(self) -> UserList:
         """Return the contents of the users file."""
-        if (found := self._file.current()) is not self._list:
+        if (found := self._file.current_users()) is not self._list:
             self._list = found
             replaced = [name for name, user in self._last_known.items() if found.users.get(name, user).secret != user.secret]
-            self._replaced |= dict.fromkeys(replaced, wall_ms())
+            self._replaced |= dict.fromkeys(replaced, unix_time_ms())
             self._last_known |= {name: user for name, user in found.users.items() if user.secret}
         return found
 
-    def last_known(self, owner: str) -> User | None:
+    def last_known_user(self, owner: str) -> User | None:
         """Return the latest entry that had a secret, so that a running application outlasts an unreadable file."""
-        self.current()
-        return self._last_known.get(runs_as(owner))
+        self.current_users()
+        return self._last_known.get(run_as_user_name(owner))
 
-    def run_as(self, launch: fx.LaunchDriver | fx.LaunchExecutor) -> RunAs | ev.LaunchWithheld:
+    def resolve_launch_credentials(self, launch: fx.LaunchDriver | fx.LaunchExecutor) -> RunAs | ev.LaunchWithheld:
         """Return the account and the secret for a launch, or the event that takes the launch back if the owner is unknown."""
-        name = runs_as(launch.description.owner)
-        user = self.current().users.get(name) if isinstance(launch, fx.LaunchDriver) else self.last_known(name)
+        name = run_as_user_name(launch.description.owner)
+        user = self.current_users().users.get(name) if isinstance(launch, fx.LaunchDriver) else self.last_known_user(name)
         if user is not None and user.secret:
             return RunAs(user.account, user.secret)
         why = f"the leader's users file has no account for the owner {name!r}; check spark_web_users and run site.yml"
         return ev.LaunchWithheld(launch.worker_id, launch.ref, why)
 
-    async def watch(self) -> None:
+    async def watch_for_revoked_secrets(self) -> None:
         """End the work of removed users, and the processes and connections that have a replaced secret. Runs until it is cancelled."""
         master = self._master
         while True:
             await asyncio.sleep(CHECK_S)
-            users, cluster = self.current(), master.cluster()
+            users, cluster = self.current_users(), master.cluster()
             with contextlib.suppress(NotAlive, NotDurable):  # The next check repeats the work.
-                events = list(self._endings(cluster, users)) if cluster is not None else []
+                events = list(self._kill_events_for_revoked_work(cluster, users)) if cluster is not None else []
                 for start in range(0, len(events), KILLS_PER_STEP):
                     for event in events[start : start + KILLS_PER_STEP]:
-                        master.post(event)
+                        master.post_event(event)
                     await master.barrier()  # A driver also receives the reason before its connection closes.
-                if self.current() is users:
+                if self.current_users() is users:
                     # Another leader ends the older work itself, and may already have started work with the new secret.
                     if cluster is not None or master.leader() not in (None, master.address()):
                         self._replaced.clear()
-                    await master.close_revoked()
+                    await master.close_revoked_connections()
 
-    def _endings(self, cluster: Cluster, users: UserList) -> Iterator[ev.Event]:
+    def _kill_events_for_revoked_work(self, cluster: Cluster, users: UserList) -> Iterator[ev.Event]:
         """Yield the events that end work with a revoked secret. A queued driver gets its owner's new secret at launch."""
         reasons: dict[str, tuple[str, float]] = {name: (REPLACED.format(name), since_ms) for name, since_ms in self._replaced.items()}
         reasons |= {name: (REMOVED.format(name), math.inf) for name in users.removed}
@@ -108,6 +108,6 @@ class Owners:
             if why and application.registered_ms <= since_ms:
                 yield ev.UnregisterApplication(application.id, "KILLED", why)
         for name, (why, since_ms) in reasons.items():
-            for driver in cluster.drivers_owned_by(name).values():
-                if not driver.kill_requested and (since_ms == math.inf or (not driver.state.queued and driver.launched_ms < since_ms)):
+            for driver in cluster.active_drivers_of_owner(name).values():
+                if not driver.kill_requested and (since_ms == math.inf or (not driver.state.is_queued and driver.launched_ms < since_ms)):
                     yield ev.KillDriver(0, driver.id, why=why)

@@ -6,7 +6,7 @@ Each event is applied in memory immediately, and its writes are queued. One tran
 Effects are performed in event order, after all writes up to their event are stored. They are performed only while the leader holds a valid
 lease, which is its time-limited permission to lead.
 
-The in-memory state can contain changes that are not stored yet, so readers must wait for `settled` before they respond. After an error, the
+The in-memory state can contain changes that are not stored yet, so readers must wait for `wait_until_stored` before they respond. After an error, the
 in-memory state may no longer match the store and is discarded. Errors are handled as follows:
 
 - NotLeader: the pipeline closes, and pending requests get NotAlive. A retry with the same request id on the next leader is deduplicated.
@@ -33,7 +33,7 @@ from ..core.effects import Answer, Effect, Outcome, Write
 from ..core.events import Event, Paused, Tick, WorkerRegistered
 from ..core.transitions import UnexpectedEvent
 from ..errors import NotAlive, NotDurable
-from ..util.clock import boot_s, now
+from ..util.clock import now, seconds_since_boot
 
 log = logging.getLogger(__name__)
 
@@ -90,7 +90,7 @@ class MasterCounters:
     ignored_until_s: float = float("-inf")
     handle_s: deque[float] = field(default_factory=lambda: deque(maxlen=EVENTS_KEPT))  # processing times of recent events
 
-    def committed(self, writes: int, took_s: float) -> None:
+    def record_commit_metrics(self, writes: int, took_s: float) -> None:
         """Count a durable transaction."""
         self.commits += 1
         self.writes += writes
@@ -108,7 +108,7 @@ class _Entry:
     size: int = field(init=False)
 
     def __post_init__(self) -> None:
-        self.size = sum(map(_size, self.outcome.writes))
+        self.size = sum(map(_estimate_write_bytes, self.outcome.writes))
 
 
 class Pipeline:
@@ -141,7 +141,7 @@ class Pipeline:
         self._figures = figures
         self._queue: deque[_Entry] = deque()
         self._taken = self._done = 0  # total entries queued, and total entries stored and released
-        # The callers that are waiting in `settled`, oldest first. Each item is (count, future). The future is completed when `_done`
+        # The callers that are waiting in `wait_until_stored`, oldest first. Each item is (count, future). The future is completed when `_done`
         # reaches that count.
         self._readers: deque[tuple[int, asyncio.Future[None]]] = deque()
         self._waiting: dict[int, asyncio.Future[Answer]] = {}
@@ -156,28 +156,30 @@ class Pipeline:
         self._tick_at = 0.0
         self._tick_min_s = TICK_S
         self._reload_reason = ""
-        self._served_s = boot_s()  # The last time at which this master was confirmed to be serving as leader.
+        self._served_s = seconds_since_boot()  # The last time at which this master was confirmed to be serving as leader.
         self._interrupted = False  # True if leadership was suspended or the lease expired since `_served_s`.
         self._closed = False
-        self._task = self._loop.create_task(self._run())
+        self._task = self._loop.create_task(self._run_commit_loop())
 
     # Input
 
-    def begin(self, recovered: Outcome) -> None:
+    def queue_recovery_outcome(self, recovered: Outcome) -> None:
         """Queue the writes and commands that resulted from loading the store (Cluster.recover), and start the timer."""
-        self._add(recovered)
+        self._queue_outcome(recovered)
 
-    def post(self, event: Event) -> None:
+    def post_event(self, event: Event) -> None:
         """Apply an event without waiting for a response. If the scheduler raises, the error is logged and the cluster state is reloaded."""
         figures = self._figures
-        if self._closed or (figures.ignored_worker and _worker_of(event) == figures.ignored_worker and boot_s() < figures.ignored_until_s):
+        if self._closed or (
+            figures.ignored_worker and _event_worker_id(event) == figures.ignored_worker and seconds_since_boot() < figures.ignored_until_s
+        ):
             return
         try:
-            self._handle(event)
+            self._apply_event(event)
         except Exception as error:
-            self._failed(event, error)
+            self._handle_scheduler_error(event, error)
 
-    async def ask(self, event: Callable[[int], Event]) -> Answer:
+    async def apply_request(self, event: Callable[[int], Event]) -> Answer:
         """Apply a request to the cluster state, and return the scheduler's answer once the change is durable.
 
         `event` builds the request from a token, a number that matches the answer to the request. Raises NotAlive, NotDurable.
@@ -195,32 +197,32 @@ class Pipeline:
         self._waiting[token] = future
         try:
             try:
-                self._handle(request)
+                self._apply_event(request)
             except Exception as error:
                 del self._waiting[token]
-                self._failed(request, error)
+                self._handle_scheduler_error(request, error)
                 raise NotDurable(f"internal error: {error}") from error
             return await future
         finally:
             self._waiting.pop(token, None)
 
-    async def barrier(self) -> None:
+    async def wait_for_earlier_events(self) -> None:
         """Wait until all earlier events are durable and the resulting commands have been sent. Raises NotAlive, NotDurable."""
         self._token += 1
         token = self._token
         future = self._waiting[token] = self._loop.create_future()
         try:
-            self._add(Outcome(effects=(Answer(token, True, ""),)))
+            self._queue_outcome(Outcome(effects=(Answer(token, True, ""),)))
             if self._closed:
                 raise self._refusal()
             await future
         finally:
             self._waiting.pop(token, None)
 
-    async def settled(self) -> bool:
+    async def wait_until_stored(self) -> bool:
         """Wait until the current in-memory state is stored. Return False as soon as this master is not the leader.
 
-        Use this method for read-only requests. If a wait in `barrier` fails, the leader may have to reload its state to undo the request.
+        Use this method for read-only requests. If a wait in `wait_for_earlier_events` fails, the leader may have to reload its state to undo the request.
         A read-only request has nothing to undo, so a failed wait here never causes a reload.
         """
         taken = self._taken
@@ -235,11 +237,11 @@ class Pipeline:
             await asyncio.wait([waiter], timeout=left_s)
         return False
 
-    def _wake(self, done: int) -> None:
+    def _wake_waiting_readers(self, done: int) -> None:
         while self._readers and self._readers[0][0] <= done:
             self._readers.popleft()[1].set_result(None)
 
-    async def room(self) -> None:
+    async def wait_for_queue_capacity(self) -> None:
         """Wait while the write queue is long. This applies backpressure to the workers' connections."""
         while len(self._queue) > QUEUE_LIMIT // 5 and not self._closed:
             await asyncio.sleep(LEASE_POLL_S)
@@ -248,9 +250,9 @@ class Pipeline:
         """Return the number of events that are waiting to be stored."""
         return len(self._queue)
 
-    def age_s(self) -> float:
+    def oldest_queued_event_age_s(self) -> float:
         """Return how many seconds the oldest queued event has waited."""
-        return boot_s() - self._queue[0].since if self._queue else 0.0
+        return seconds_since_boot() - self._queue[0].since if self._queue else 0.0
 
     # Leadership
 
@@ -258,7 +260,7 @@ class Pipeline:
         """Stop storing and sending until `resume`."""
         self._interrupted = True
         self._running.clear()
-        self._wake(self._taken)
+        self._wake_waiting_readers(self._taken)
         if self._suspend_timer is None and not self._closed:
             self._suspend_timer = self._loop.call_later(SUSPENDED_WAIT_S, self._on_suspend_timeout)
 
@@ -268,12 +270,12 @@ class Pipeline:
             self._suspend_timer.cancel()
             self._suspend_timer = None
         self._running.set()
-        self._track_serving()
+        self._check_serving_and_track_pauses()
         if self._reload_reason:
-            self._break(Broken(self._reload_reason))
+            self._close_after_error(Broken(self._reload_reason))
 
     def _on_suspend_timeout(self) -> None:
-        if self._fail_pending(self._refusal):
+        if self._fail_pending_requests(self._refusal):
             self._reload_reason = "requests were rejected while leadership was suspended"
 
     def close(self) -> None:
@@ -283,50 +285,50 @@ class Pipeline:
             if timer is not None:
                 timer.cancel()
         self._queue.clear()
-        self._fail_pending(self._refusal)
+        self._fail_pending_requests(self._refusal)
         self._running.set()
         self._filled.set()
-        self._wake(self._taken)
+        self._wake_waiting_readers(self._taken)
 
-    async def ended(self) -> None:
+    async def wait_until_stopped(self) -> None:
         """Wait for the transaction in flight, because an engine accepts only one transaction at a time."""
         await asyncio.wait([self._task])
 
     # Applying events to the scheduler
 
-    def _handle(self, event: Event) -> None:
+    def _apply_event(self, event: Event) -> None:
         self._figures.events += 1
         begun = perf_counter()
-        outcome = self.cluster.handle(event, now())
+        outcome = self.cluster.handle_event(event, now())
         self._figures.handle_s.append(perf_counter() - begun)
-        self._add(outcome)
+        self._queue_outcome(outcome)
 
-    def _add(self, outcome: Outcome) -> None:
+    def _queue_outcome(self, outcome: Outcome) -> None:
         if outcome.writes or outcome.effects or outcome.transitions:
-            self._queue.append(_Entry(outcome, boot_s()))
+            self._queue.append(_Entry(outcome, seconds_since_boot()))
             self._taken += 1
             self._filled.set()
             self._tick_min_s = TICK_S
             if len(self._queue) > 2 * QUEUE_LIMIT:
-                self._break(Broken(f"{len(self._queue)} events are waiting to be stored"))
+                self._close_after_error(Broken(f"{len(self._queue)} events are waiting to be stored"))
                 return
-        self._arm()
+        self._arm_tick_timer()
 
-    def _failed(self, event: Event, error: Exception) -> None:
+    def _handle_scheduler_error(self, event: Event, error: Exception) -> None:
         """Log an exception from the scheduler and reload the cluster state, because the event may have been applied only in part."""
-        figures, current = self._figures, boot_s()
+        figures, current = self._figures, seconds_since_boot()
         figures.failed_events += 1
         trace = None if isinstance(error, UnexpectedEvent) else error
         log.error("event=refused_event kind=%s why=%s", type(event).__name__, json.dumps(str(error)), exc_info=trace)
-        if worker_id := _worker_of(event):
+        if worker_id := _event_worker_id(event):
             repeated = current - figures.worker_defect_s.get(worker_id, float("-inf")) < DEFECT_RELOAD_S
             if repeated and current >= figures.ignored_until_s:
                 figures.ignored_worker, figures.ignored_until_s = worker_id, current + DEFECT_RELOAD_S
                 log.error("event=worker_ignored worker=%s for_s=%g", json.dumps(worker_id), DEFECT_RELOAD_S)
             figures.worker_defect_s[worker_id] = current
-        self._break(Broken(f"internal error: {type(error).__name__} while handling {type(event).__name__}"))
+        self._close_after_error(Broken(f"internal error: {type(error).__name__} while handling {type(event).__name__}"))
 
-    def _arm(self) -> None:
+    def _arm_tick_timer(self) -> None:
         """Set the pipeline's single timer for the scheduler's next timeout, or for PULSE_S seconds from now if that is earlier."""
         if self._closed:
             return
@@ -335,23 +337,23 @@ class Pipeline:
             if deadline is None or deadline >= self._tick_at:
                 return  # The existing timer fires before the deadline, and its callback calls this method again.
             self._tick.cancel()
-        current = boot_s()
+        current = seconds_since_boot()
         self._tick_at = current + PULSE_S if deadline is None else min(deadline, current + PULSE_S)
         self._tick = self._loop.call_later(max(self._tick_at - current, self._tick_min_s), self._on_tick)
 
     def _on_tick(self) -> None:
-        # Each posted event calls `_arm` to set the timer. Make those calls do nothing, because this method sets the timer at its end.
+        # Each posted event calls `_arm_tick_timer` to set the timer. Make those calls do nothing, because this method sets the timer at its end.
         self._tick_at = float("-inf")
-        if not self._track_serving():
+        if not self._check_serving_and_track_pauses():
             self._tick_min_s = IDLE_TICK_S
-        elif (deadline := self.cluster.next_deadline()) is not None and deadline <= boot_s():
-            # Use the longer delay before the next Tick, in case this Tick changes nothing. After a change, `_add` restores TICK_S.
+        elif (deadline := self.cluster.next_deadline()) is not None and deadline <= seconds_since_boot():
+            # Use the longer delay before the next Tick, in case this Tick changes nothing. After a change, `_queue_outcome` restores TICK_S.
             self._tick_min_s = IDLE_TICK_S
-            self.post(Tick())
+            self.post_event(Tick())
         self._tick = None
-        self._arm()
+        self._arm_tick_timer()
 
-    def _track_serving(self) -> bool:
+    def _check_serving_and_track_pauses(self) -> bool:
         """Return whether this master is currently serving as leader. The scheduler checks its timeouts only while this is true.
 
         Service is interrupted if leadership is suspended, if it is not confirmed in time, or if the whole process is paused. After such an
@@ -360,58 +362,58 @@ class Pipeline:
         if not self._running.is_set() or self._engine.lease_left_s() <= 0.0:
             self._interrupted = True
             return False
-        current = boot_s()
+        current = seconds_since_boot()
         gap_s, self._served_s = current - self._served_s, current
         if self._interrupted or gap_s > 2 * PULSE_S:
             self._interrupted = False
             if gap_s > LATE_S:
                 log.warning("event=paused for_s=%.1f", gap_s)
-            self.post(Paused(gap_s))
+            self.post_event(Paused(gap_s))
         elif gap_s > PULSE_S + JITTER_S:
             # Several short pauses could use up a timeout. Extend the timeouts by the timer's delay instead of the whole gap, so that
             # they still expire on a busy leader whose timer is always late.
-            self.post(Paused(gap_s - PULSE_S))
+            self.post_event(Paused(gap_s - PULSE_S))
         return True
 
     # Store
 
-    async def _run(self) -> None:
+    async def _run_commit_loop(self) -> None:
         try:
             while not self._closed:
                 await self._filled.wait()
                 await self._running.wait()
                 if self._closed:
                     break
-                entries, chunks = self._take()
+                entries, chunks = self._dequeue_transaction_batch()
                 if chunks:
                     self._begun.update(effect.token for entry in entries for effect in entry.outcome.effects if isinstance(effect, Answer))
                 for chunk in chunks:
-                    await self._commit(chunk)
+                    await self._commit_writes(chunk)
                     self._partly_stored = chunk is not chunks[-1]
                 for entry in entries:
-                    await self._release(entry)
+                    await self._dispatch_stored_effects(entry)
                 self._done += len(entries)
-                self._wake(self._done)
+                self._wake_waiting_readers(self._done)
                 if not self._queue:
                     self._filled.clear()
         except NotLeader as error:
-            self._break(error)
+            self._close_after_error(error)
         except (StoreUnavailable, RecordTooLarge, OutcomeUnknown) as error:
             self._figures.failed_commits += 1
-            self._break(error)
+            self._close_after_error(error)
         except _Closed:
             pass
         except Exception as error:
             self._figures.failed_commits += 1
             log.exception("event=commit_failed term=%s", self._term)
-            self._break(Broken(f"{type(error).__name__}: {error}"))
+            self._close_after_error(Broken(f"{type(error).__name__}: {error}"))
 
-    def _take(self) -> tuple[list[_Entry], list[list[Write]]]:
+    def _dequeue_transaction_batch(self) -> tuple[list[_Entry], list[list[Write]]]:
         """Dequeue as many events as fit in one transaction. If a single event is too large, its writes are split over several."""
         first = self._queue.popleft()
         entries, writes, size = [first], {(write.kind, write.id): write for write in first.outcome.writes}, first.size
         if size > BATCH_BYTES or len(writes) > BATCH_WRITES:
-            return entries, _chunks(first.outcome.writes)
+            return entries, _split_into_transactions(first.outcome.writes)
         while self._queue:
             following = self._queue[0]
             if size + following.size > BATCH_BYTES or len(writes) + len(following.outcome.writes) > BATCH_WRITES:
@@ -422,11 +424,11 @@ class Pipeline:
                 writes[write.kind, write.id] = write  # Only the latest version of a record is stored.
         return entries, [list(writes.values())] if writes else []
 
-    async def _commit(self, writes: list[Write]) -> None:
+    async def _commit_writes(self, writes: list[Write]) -> None:
         self._request += 1
         request_id = f"{self._term}-{self._request}"
         while True:
-            begun = boot_s()
+            begun = seconds_since_boot()
             try:
                 await self._engine.commit(writes, request_id)
             except Interrupted:
@@ -434,49 +436,49 @@ class Pipeline:
                 # return immediately, so sleep first to avoid a busy loop.
                 await asyncio.sleep(LEASE_POLL_S)
                 await self._running.wait()
-                self._check_open()
+                self._raise_if_closed()
                 continue
-            self._figures.committed(len(writes), boot_s() - begun)
+            self._figures.record_commit_metrics(len(writes), seconds_since_boot() - begun)
             return
 
-    async def _release(self, entry: _Entry) -> None:
+    async def _dispatch_stored_effects(self, entry: _Entry) -> None:
         """Send the commands and answers of an event that is now stored. Before sending each, verify that this master may still lead."""
-        self._check_open()
+        self._raise_if_closed()
         self._stored(entry.outcome)
         for effect in entry.outcome.effects:
             while self._engine.lease_left_s() <= 0.0 or not self._running.is_set():
                 await asyncio.sleep(LEASE_POLL_S)
                 await self._running.wait()
-                self._check_open()
+                self._raise_if_closed()
             if isinstance(effect, Answer):
-                self._answer(effect)
+                self._deliver_response(effect)
             else:
                 self._carry_out(effect)
 
-    def _check_open(self) -> None:
+    def _raise_if_closed(self) -> None:
         if self._closed:
             raise _Closed
 
     # Output
 
-    def _answer(self, answer: Answer) -> None:
+    def _deliver_response(self, answer: Answer) -> None:
         future = self._waiting.get(answer.token)
         if future is not None and not future.done():
             future.set_result(answer)
         self._begun.discard(answer.token)
 
-    def _fail_pending(self, refusal: Callable[[], Exception]) -> int:
+    def _fail_pending_requests(self, refusal: Callable[[], Exception]) -> int:
         """Fail all pending requests, and return their number. Requests that may have been stored are marked as uncertain."""
         waiting = [(token, future) for token, future in self._waiting.items() if not future.done()]
         for token, future in waiting:
             error = refusal()
             if token in self._begun:
-                error = _uncertain(error)
+                error = _mark_outcome_uncertain(error)
             future.set_exception(error)
         self._figures.refused += len(waiting)
         return len(waiting)
 
-    def _break(self, error: Exception) -> None:
+    def _close_after_error(self, error: Exception) -> None:
         """Close the pipeline after an error, and invoke the `broken` callback so that the leader reloads its state."""
         if self._closed:
             return
@@ -484,17 +486,17 @@ class Pipeline:
             why = str(error)
             if isinstance(error, StoreUnavailable | RecordTooLarge) and not self._partly_stored:
                 self._begun.clear()  # No part of the batch was stored.
-            self._fail_pending(lambda: NotDurable(why))
+            self._fail_pending_requests(lambda: NotDurable(why))
         self.close()
         self._broken(error)
 
 
-def _worker_of(event: Event) -> str:
+def _event_worker_id(event: Event) -> str:
     """Return the id of the worker that sent an event, or "" for any other event."""
     return event.worker.id if isinstance(event, WorkerRegistered) else getattr(event, "worker_id", "")
 
 
-def _uncertain(error: Exception) -> Exception:
+def _mark_outcome_uncertain(error: Exception) -> Exception:
     """Mark an error as uncertain, because the request's transaction had started and may have been stored."""
     if isinstance(error, NotAlive):
         error.uncertain = True
@@ -508,16 +510,16 @@ class _Closed(Exception):
     """The pipeline was closed during a wait."""
 
 
-def _size(write: Write) -> int:
+def _estimate_write_bytes(write: Write) -> int:
     """Return an upper estimate of a write's size in a transaction, in bytes."""
     return 512 + len(write.id) + len(write.body())
 
 
-def _chunks(writes: tuple[Write, ...]) -> list[list[Write]]:
+def _split_into_transactions(writes: tuple[Write, ...]) -> list[list[Write]]:
     chunks: list[list[Write]] = [[]]
     size = 0
     for write in writes:
-        more = _size(write)
+        more = _estimate_write_bytes(write)
         if chunks[-1] and (size + more > BATCH_BYTES or len(chunks[-1]) >= BATCH_WRITES):
             chunks.append([])
             size = 0

@@ -24,7 +24,7 @@ from ..core.codec import decode, encode
 from ..core.retired_keys import SigningKey
 from ..core.revocations import Revocation
 from ..core.values import StoredRecord
-from ..util.clock import wall_ms
+from ..util.clock import unix_time_ms
 from ..util.tasks import Tasks
 
 log = logging.getLogger(__name__)
@@ -35,9 +35,9 @@ INSTALLED_NAME = "rest.revoked"
 FILE_LIMIT = 64 * 1024 * 1024
 
 
-def _read(path: Path, kind: type[T]) -> list[T]:
+def _read_json_records(path: Path, kind: type[T]) -> list[T]:
     try:
-        return [decode(kind, record) for record in json.loads(files.read(path, FILE_LIMIT) or b"[]")]
+        return [decode(kind, record) for record in json.loads(files.read_with_limit(path, FILE_LIMIT) or b"[]")]
     except (OSError, ValueError, TypeError) as error:
         log.error("event=revocations_unreadable file=%s why=%s", path, json.dumps(str(error)))
         return []
@@ -61,12 +61,12 @@ class KnownRevocations:
         self._file_versions: dict[Path, tuple[int, int]] = {}
         self._key_history: list[SigningKey] = []  # The entries of all histories.
         self._key_expiry_s: dict[str, float] | None = None  # This cache is None after each change.
-        revocations.merge(self.known, _read(self._path, Revocation), wall_ms())
+        revocations.merge_revocations(self.known, _read_json_records(self._path, Revocation), unix_time_ms())
 
-    def current(self) -> dict[str, Revocation]:
+    def load_current_revocations(self) -> dict[str, Revocation]:
         """Return `known`, after adding the installed revocations if their file has changed. A new key needs no restart either."""
-        if self._installed and self._has_changed(self._installed):
-            self.add(_read(self._installed, Revocation))
+        if self._installed and self._has_file_changed(self._installed):
+            self.add_revocations(_read_json_records(self._installed, Revocation))
         self._reload_key_history()
         return self.known
 
@@ -74,10 +74,10 @@ class KnownRevocations:
         """Return the Unix time at which a signing key or a cluster secret expires, which is infinite unless the key is retired."""
         self._reload_key_history()
         if self._key_expiry_s is None:
-            self._key_expiry_s = retired_keys.expiry_times(self.known.values(), self._key_history)
+            self._key_expiry_s = retired_keys.key_expiry_times(self.known.values(), self._key_history)
         return self._key_expiry_s.get(key_id, math.inf)
 
-    def missed_rotation(self, key: bytes) -> bool:
+    def has_missed_key_rotation(self, key: bytes) -> bool:
         """Return whether a rotation has retired this master's key without updating this master's files."""
         key_id = revocations.fingerprint(key)
         if self.key_expiry_s(key_id) == math.inf:
@@ -91,14 +91,14 @@ class KnownRevocations:
 
     def _reload_key_history(self) -> None:
         for path in self._histories:
-            if self._has_changed(path):
-                self._histories[path] = _read(path, SigningKey)
+            if self._has_file_changed(path):
+                self._histories[path] = _read_json_records(path, SigningKey)
                 self._key_history = [key for history in self._histories.values() for key in history]
                 self._key_expiry_s = None
                 self.history_changes += 1
-                self.add(retired_keys.as_revocations(self._histories[path]))
+                self.add_revocations(retired_keys.to_revocations(self._histories[path]))
 
-    def _has_changed(self, path: Path) -> bool:
+    def _has_file_changed(self, path: Path) -> bool:
         """Return whether a file exists and has changed since the previous call."""
         try:
             status = path.stat()
@@ -108,34 +108,34 @@ class KnownRevocations:
         self._file_versions[path] = (status.st_ino, status.st_ctime_ns)
         return self._file_versions[path] != previous
 
-    def add(self, others: Iterable[Revocation]) -> None:
+    def add_revocations(self, others: Iterable[Revocation]) -> None:
         """Enforce these revocations from now on, and save them in the background."""
-        if revocations.merge(self.known, others, wall_ms()):
+        if revocations.merge_revocations(self.known, others, unix_time_ms()):
             self._key_expiry_s = None
-            self._tasks.spawn(self._save())
+            self._tasks.spawn(self._save_in_thread())
 
-    def add_stored(self, records: Sequence[StoredRecord]) -> None:
+    def add_from_stored_records(self, records: Sequence[StoredRecord]) -> None:
         """Add the revocations among the store's records."""
         found = []
         for stored in records:
             if stored.kind == "meta" and stored.id.startswith(revocations.PREFIX):
                 with contextlib.suppress(ValueError):  # The leader reports unreadable records.
                     found.append(decode(Revocation, stored.record))
-        self.add(found)
+        self.add_revocations(found)
 
-    async def saved(self) -> None:
+    async def wait_until_saved(self) -> None:
         """Wait until the file has all revocations that were added."""
         await asyncio.sleep(0)  # Let a new task take its place in the lock's queue.
         async with self._saving:
             pass
 
-    async def _save(self) -> None:
+    async def _save_in_thread(self) -> None:
         async with self._saving:
             try:
-                await asyncio.to_thread(self._write, list(self.known.values()))
+                await asyncio.to_thread(self._write_revocations_file, list(self.known.values()))
             except OSError as error:
                 log.error("event=revocations_not_saved file=%s why=%s", self._path, json.dumps(str(error)))
 
-    def _write(self, known: Sequence[Revocation]) -> None:
+    def _write_revocations_file(self, known: Sequence[Revocation]) -> None:
         self._path.parent.mkdir(parents=True, exist_ok=True)
-        files.replace(self._path, json.dumps([encode(one) for one in known]).encode())
+        files.replace_atomically(self._path, json.dumps([encode(one) for one in known]).encode())

@@ -26,13 +26,13 @@ async def run_master(settings: MasterSettings, engine: Engine | None = None) -> 
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     signals = (signal.SIGTERM, signal.SIGINT)
 
-    def ask_to_stop(number: signal.Signals) -> None:
+    def handle_stop_signal(number: signal.Signals) -> None:
         log.info("event=signal name=%s", number.name)
         if not stop.done():
             stop.set_result(None)
 
     for number in signals:
-        loop.add_signal_handler(number, ask_to_stop, number)
+        loop.add_signal_handler(number, handle_stop_signal, number)
     notifier = Notifier()
     try:
         if not settings.cluster_secret:
@@ -41,7 +41,7 @@ async def run_master(settings: MasterSettings, engine: Engine | None = None) -> 
             )
         master = Master(settings, engine or make_engine(settings.recovery), notifier)
         await master.start()
-        notifier.watch(loop)
+        notifier.send_watchdog_keepalives(loop)
         await asyncio.wait([stop, master.ended], return_when=asyncio.FIRST_COMPLETED)
         await master.stop()
         if not stop.done():

@@ -19,7 +19,7 @@ from ..coordination.api import MasterAddress
 from ..core import events as ev
 from ..core.cluster import Cluster
 from ..core.effects import Answer
-from ..core.ownership import SHARED_USER, runs_as
+from ..core.ownership import SHARED_USER, run_as_user_name
 from ..core.schedule_records import TIME_VARIABLE, Backfill, Result, Schedule
 from ..core.states import MasterStatus
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json
@@ -30,10 +30,10 @@ from ..schedules.backfills import Accepted, Request
 from ..schedules.rules import Context, PlannedRun
 from ..schedules.status import Change, FileCopies, Status, Wait
 from ..settings import MasterSettings
-from ..uploads.claims import share_of
-from ..util.clock import boot_s, wall_ms
+from ..uploads.claims import owner_quota_bytes
+from ..util.clock import seconds_since_boot, unix_time_ms
 from .notifications import Notifications
-from .options import UnsupportedOption, require_new_masters, require_supported_masters
+from .options import UnsupportedOption, require_backfill_support, require_supported_masters
 from .owners import Owners
 
 #: Seconds between two checks for due occurrences.
@@ -57,9 +57,9 @@ class SchedulesMaster(Protocol):
     def leader(self) -> MasterAddress | None: ...
     def masters(self) -> Sequence[MasterAddress]: ...
     def cluster(self) -> Cluster | None: ...
-    def post(self, event: ev.Event) -> None: ...
+    def post_event(self, event: ev.Event) -> None: ...
     def check_submission(self, description: DriverDescription) -> Answer: ...
-    def without_secrets(self, description: DriverDescription) -> tuple[DriverDescription, str]: ...
+    def strip_submission_secrets(self, description: DriverDescription) -> tuple[DriverDescription, str]: ...
     async def submit(self, description: DriverDescription, request_id: str = "") -> Answer: ...
     async def barrier(self) -> None: ...
 
@@ -81,106 +81,111 @@ class Schedules:
         self._delays: dict[str, _Delay] = {}
         self.file_copies = FileCopies({})  #: Updated by http/uploads.py.
 
-    def _context(self) -> Context:
+    def _build_leader_context(self) -> Context:
         master = self._master
         cluster = master.cluster()
         if cluster is None:
             raise NotAlive(master.status(), master.leader())
-        return Context(cluster, wall_ms(), master.owners.current().users if master.owners else None, master.notifications.destinations())
+        return Context(
+            cluster,
+            unix_time_ms(),
+            master.owners.current_users().users if master.owners else None,
+            master.notifications.last_errors_by_destination(),
+        )
 
-    def _get(self, name: str, context: Context) -> Schedule:
+    def _get_synchronized_schedule(self, name: str, context: Context) -> Schedule:
         if name not in context.cluster.schedules:
-            raise ScheduleError.unknown(name)
-        return rules.synchronize(context.cluster.schedules[name], context)
+            raise ScheduleError.schedule_not_found(name)
+        return rules.synchronize_with_drivers(context.cluster.schedules[name], context)
 
-    def _store(self, schedule: Schedule, context: Context) -> None:
+    def _store_schedule(self, schedule: Schedule, context: Context) -> None:
         stored = context.cluster.schedules.get(schedule.name)
-        schedule = notifications.fill_outbox(stored, schedule)
+        schedule = notifications.add_failures_to_outbox(stored, schedule)
         if schedule != stored:
-            self._master.post(ev.ChangeSchedule(schedule.name, schedule))
+            self._master.post_event(ev.ChangeSchedule(schedule.name, schedule))
 
-    def acknowledge(self, name: str, delivered: Result) -> None:
+    def acknowledge_notification(self, name: str, delivered: Result) -> None:
         """Remove a delivered notification from a schedule's outbox."""
-        context = self._context()
-        self._store(notifications.remove_from_outbox(self._get(name, context), delivered), context)
+        context = self._build_leader_context()
+        self._store_schedule(notifications.remove_from_outbox(self._get_synchronized_schedule(name, context), delivered), context)
 
     def status(self, name: str) -> Status:
         """Return the status of one schedule."""
-        context = self._context()
-        return self._describe(self._get(name, context), context)
+        context = self._build_leader_context()
+        return self._build_schedule_status(self._get_synchronized_schedule(name, context), context)
 
-    def _describe(self, schedule: Schedule, context: Context) -> Status:
+    def _build_schedule_status(self, schedule: Schedule, context: Context) -> Status:
         delay = self._delays.get(schedule.name)
-        wait = delay.wait if delay and delay.run == rules.next_run(schedule, context) else None
-        return status.describe(schedule, context, wait, self.file_copies)
+        wait = delay.wait if delay and delay.run == rules.next_due_run(schedule, context) else None
+        return status.build_schedule_status(schedule, context, wait, self.file_copies)
 
     # Starting runs
 
-    async def watch(self) -> None:
+    async def run_schedule_loop(self) -> None:
         """Start the due occurrences while this master leads. Runs until it is cancelled."""
         while True:
             await asyncio.sleep(CHECK_S)
             with contextlib.suppress(NotAlive, NotDurable):  # The next check, or the next leader, repeats the work.
-                await self.check()
+                await self.process_all_schedules()
 
-    async def check(self) -> None:
+    async def process_all_schedules(self) -> None:
         """Record the results of all schedules, and start their due occurrences and their queued runs."""
-        names = list(self._context().cluster.schedules)
+        names = list(self._build_leader_context().cluster.schedules)
         self._delays = {name: self._delays[name] for name in names if name in self._delays}
         waiting = []
         for name in names:
             with contextlib.suppress(ScheduleError):  # The schedule was deleted meanwhile.
-                schedule, context = self._record(name)
-                if self._owner_was_removed(schedule):
-                    await self._delete_orphan(schedule)
-                elif rules.next_run(schedule, context):
-                    waiting.append((rules.start_order(schedule, context), name))
+                schedule, context = self._store_run_results(name)
+                if self._was_owner_removed(schedule):
+                    await self._delete_ownerless_schedule(schedule)
+                elif rules.next_due_run(schedule, context):
+                    waiting.append((rules.start_order_key(schedule, context), name))
             await asyncio.sleep(0)  # After an outage, evaluating all expressions at once could delay the lease's renewal.
         for _, name in sorted(waiting):
             with contextlib.suppress(ScheduleError):
-                await self._advance(name)
+                await self._start_next_run_if_due(name)
             await asyncio.sleep(0)
 
-    def _record(self, name: str) -> tuple[Schedule, Context]:
+    def _store_run_results(self, name: str) -> tuple[Schedule, Context]:
         """Store what the drivers show about a schedule's runs. Return the schedule with its context."""
-        context = self._context()
-        schedule = self._get(name, context)
-        self._store(schedule, context)
+        context = self._build_leader_context()
+        schedule = self._get_synchronized_schedule(name, context)
+        self._store_schedule(schedule, context)
         return schedule, context
 
-    async def _advance(self, name: str) -> None:
-        schedule, context = self._record(name)
-        run = rules.next_run(schedule, context)
+    async def _start_next_run_if_due(self, name: str) -> None:
+        schedule, context = self._store_run_results(name)
+        run = rules.next_due_run(schedule, context)
         delay = self._delays.get(name)
-        if run is None or (delay and delay.run == run and boot_s() < delay.retry_at_s):
+        if run is None or (delay and delay.run == run and seconds_since_boot() < delay.retry_at_s):
             return
-        if delay := await self._start(schedule, run, context):
+        if delay := await self._submit_run(schedule, run, context):
             self._delays[name] = delay
         else:
-            self._record(name)
+            self._store_run_results(name)
 
-    async def _delete_orphan(self, schedule: Schedule) -> None:
+    async def _delete_ownerless_schedule(self, schedule: Schedule) -> None:
         await self.delete(schedule.name)
         why = f"its owner {schedule.owner or schedule.removed_owner} was removed"
         audit.record("schedule_delete", schedule.name, "accepted", why, audit.Actor(source=f"schedule {schedule.name}"))
 
-    def _owner_was_removed(self, schedule: Schedule) -> bool:
+    def _was_owner_removed(self, schedule: Schedule) -> bool:
         if schedule.removed_owner:
             return True
         owners = self._master.owners
         # The user `shared` is only ever disabled, and its schedules continue when it is enabled again.
-        return owners is not None and schedule.owner != SHARED_USER and schedule.owner in owners.current().removed
+        return owners is not None and schedule.owner != SHARED_USER and schedule.owner in owners.current_users().removed
 
-    async def _start(self, schedule: Schedule, run: PlannedRun, context: Context) -> _Delay | None:
+    async def _submit_run(self, schedule: Schedule, run: PlannedRun, context: Context) -> _Delay | None:
         """Submit the driver of a run. Return why it must be submitted again later, or None."""
-        retry_at_s = boot_s() + RETRY_S
+        retry_at_s = seconds_since_boot() + RETRY_S
         try:
-            description = _describe_run(schedule, run, context)
+            description = _build_run_description(schedule, run, context)
         except BadDescription as error:
             return _Delay(run, Wait(str(error), rejected=True), retry_at_s)
-        if obstacle := rules.obstacle(schedule, description, context.cluster):
+        if obstacle := rules.describe_blocking_driver(schedule, description, context.cluster):
             return _Delay(run, Wait(obstacle))
-        with audit.acting(audit.Actor(source=f"schedule {schedule.name}", user=schedule.owner)):
+        with audit.attribute_actions(audit.Actor(source=f"schedule {schedule.name}", user=schedule.owner)):
             answer = await self._master.submit(description, run.request_id)
         if answer.ok:
             return None
@@ -188,36 +193,36 @@ class Schedules:
 
     # Requests
 
-    def _require_new_masters(self, usage: str) -> None:
+    def _require_backfill_support(self, usage: str) -> None:
         """Reject a request that a master of 0.7.0 would ignore after a failover. `usage` names the option."""
         master = self._master
         try:
-            require_new_masters(usage, master.settings, master.masters(), self._context().cluster.workers.values())
+            require_backfill_support(usage, master.settings, master.masters(), self._build_leader_context().cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
 
     def validate(self, requested: Schedule) -> str:
         """Reject a schedule that the leader cannot store or run now. Return a warning about the job, or ""."""
-        context = self._context()
+        context = self._build_leader_context()
         cluster, settings = context.cluster, self._master.settings
         try:
             require_supported_masters("the schedule", self._master.masters(), cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
         if placeholders.FORMATS_FIELD in requested.submission:
-            self._require_new_masters(placeholders.FORMATS_USAGE)
+            self._require_backfill_support(placeholders.FORMATS_USAGE)
         if requested.notify:
-            self._require_new_masters("--notify")
-            if why := notifications.destination_problem(requested.notify, context.destinations):
+            self._require_backfill_support("--notify")
+            if why := notifications.validate_destination(requested.notify, context.destinations):
                 raise ScheduleError(400, why)
         previous = cluster.schedules.get(requested.name)
-        if previous and not previous.removed_owner and context.users is not None and runs_as(previous.owner) != requested.owner:
+        if previous and not previous.removed_owner and context.users is not None and run_as_user_name(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))
-        if why := limits.problem(
-            requested, cluster.schedules, settings.uploads, share_of(settings.uploads), cluster.policy.max_store_bytes
+        if why := limits.validate_schedule_limits(
+            requested, cluster.schedules, settings.uploads, owner_quota_bytes(settings.uploads), cluster.policy.max_store_bytes
         ):
             raise ScheduleError(409, why)
-        answer = self._master.check_submission(_describe_run(requested, PlannedRun(context.now_s, ""), context))
+        answer = self._master.check_submission(_build_run_description(requested, PlannedRun(context.now_s, ""), context))
         if not answer.ok:
             raise ScheduleError(409, answer.message)
         return answer.warning
@@ -225,24 +230,24 @@ class Schedules:
     async def deploy(self, requested: Schedule, dry_run: bool = False) -> Change:
         """Create or update a schedule. A dry run returns the same result, and stores nothing."""
         job_warning = self.validate(requested)
-        job, secrets_warning = self._without_secrets(requested)
-        context = self._context()
-        previous = self._get(requested.name, context) if requested.name in context.cluster.schedules else None
-        schedule = rules.deploy(previous, replace(requested, submission=job), context)
+        job, secrets_warning = self._strip_submission_secrets(requested)
+        context = self._build_leader_context()
+        previous = self._get_synchronized_schedule(requested.name, context) if requested.name in context.cluster.schedules else None
+        schedule = rules.build_deployed_schedule(previous, replace(requested, submission=job), context)
         if dry_run:
-            result = self._describe(schedule, context)
+            result = self._build_schedule_status(schedule, context)
         else:
             # The caller has just verified the copies of these files.
-            counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.files}
+            counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.upload_sizes_by_hash}
             self.file_copies = replace(self.file_copies, counts=counts)
-            result = await self._commit(schedule, context)
+            result = await self._commit_schedule_change(schedule, context)
         return status.describe_change(previous, schedule, result, f"{secrets_warning} {job_warning}")
 
-    def _without_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
+    def _strip_submission_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
         """Return a schedule's submission without the secrets that the workers supply, and a warning or ""."""
         job = dict(schedule.submission)
         try:
-            description, warning = self._master.without_secrets(replace(_parse_job(schedule), owner=schedule.owner))
+            description, warning = self._master.strip_submission_secrets(replace(_parse_job_description(schedule), owner=schedule.owner))
         except FileProblem as error:
             raise ScheduleError(409, str(error)) from None
         properties = dict(description.properties)
@@ -251,108 +256,112 @@ class Schedules:
         cleaned = {"properties": properties, "environment": dict(description.environment), "java_options": list(description.java_options)}
         return job | cleaned, warning
 
-    async def _commit(self, schedule: Schedule, context: Context) -> Status:
+    async def _commit_schedule_change(self, schedule: Schedule, context: Context) -> Status:
         """Store a user's change durably, and return the resulting status."""
         self._delays.pop(schedule.name, None)
-        self._store(schedule, context)
-        result = self._describe(schedule, context)
+        self._store_schedule(schedule, context)
+        result = self._build_schedule_status(schedule, context)
         await self._master.barrier()
         return result
 
     async def pause(self, name: str) -> Status:
         """Start no further occurrences. An active run and the backfills continue."""
-        context = self._context()
-        return await self._commit(replace(self._get(name, context), paused=True), context)
+        context = self._build_leader_context()
+        return await self._commit_schedule_change(replace(self._get_synchronized_schedule(name, context), paused=True), context)
 
     async def resume(self, name: str, by_operator: bool, rewind: bool) -> Change:
         """Continue from the current time. rules.resume explains `rewind`."""
-        context = self._context()
-        previous = self._get(name, context)
-        blocker = rules.blocker(previous, context)
-        schedule = previous if blocker and blocker.needs_operator and not by_operator else rules.resume(previous, context, rewind)
-        if blocker := rules.blocker(schedule, context):
+        context = self._build_leader_context()
+        previous = self._get_synchronized_schedule(name, context)
+        blocker = rules.find_schedule_blocker(previous, context)
+        schedule = (
+            previous if blocker and blocker.needs_operator and not by_operator else rules.build_resumed_schedule(previous, context, rewind)
+        )
+        if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} cannot be resumed, because {blocker.reason}; {blocker.fix}.")
-        return status.describe_change(previous, schedule, await self._commit(schedule, context))
+        return status.describe_change(previous, schedule, await self._commit_schedule_change(schedule, context))
 
     async def delete(self, name: str) -> None:
         """Delete a schedule. An active run continues."""
-        self._get(name, self._context())
-        self._master.post(ev.ChangeSchedule(name, None))
+        self._get_synchronized_schedule(name, self._build_leader_context())
+        self._master.post_event(ev.ChangeSchedule(name, None))
         await self._master.barrier()
 
-    async def cancel(self, name: str, request: str) -> tuple[Status, int]:
+    async def cancel_queued_runs(self, name: str, request: str) -> tuple[Status, int]:
         """Cancel the queued runs of one request, or all queued runs if `request` is "". Return the status and the number of those runs."""
-        context = self._context()
-        previous = self._get(name, context)
-        schedule = backfills.cancel(previous, request)
-        return await self._commit(schedule, context), backfills.count_queued(previous) - backfills.count_queued(schedule)
+        context = self._build_leader_context()
+        previous = self._get_synchronized_schedule(name, context)
+        schedule = backfills.cancel_queued_runs(previous, request)
+        return await self._commit_schedule_change(schedule, context), backfills.count_queued_runs(previous) - backfills.count_queued_runs(
+            schedule
+        )
 
-    async def run(self, name: str, request: Request) -> Accepted:
+    async def request_manual_runs(self, name: str, request: Request) -> Accepted:
         """Start or queue the runs of a request, unless an earlier attempt of the same request has done so."""
-        context = self._context()
-        schedule = self._get(name, context)
-        if blocker := rules.blocker(schedule, context):
+        context = self._build_leader_context()
+        schedule = self._get_synchronized_schedule(name, context)
+        if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} is blocked, because {blocker.reason}; {blocker.fix}.")
         warning = ""
-        if not backfills.count_runs(schedule, request.id, context):
-            times = backfills.select_times(schedule, request, context.now_s)
-            warning = backfills.warning(schedule, request, times, context.now_s)
+        if not backfills.count_runs_of_request(schedule, request.id, context):
+            times = backfills.select_run_times(schedule, request, context.now_s)
+            warning = backfills.selected_times_warning(schedule, request, times, context.now_s)
             if times:
-                warning += " " + await self._start_or_queue(schedule, request, times, context)
+                warning += " " + await self._start_or_queue_runs(schedule, request, times, context)
         try:
-            return await self._confirm_request(name, request.id, warning.strip())
+            return await self._commit_manual_run_request(name, request.id, warning.strip())
         except (NotAlive, NotDurable) as error:
             error.uncertain = True  # The driver or the backfill may be stored.
             raise
 
-    async def _start_or_queue(self, schedule: Schedule, request: Request, times: list[int], context: Context) -> str:
+    async def _start_or_queue_runs(self, schedule: Schedule, request: Request, times: list[int], context: Context) -> str:
         """Start a single run if nothing precedes it, and otherwise queue the runs. Return a warning or ""."""
         if request.arguments:
-            self._require_new_masters("the arguments of a run")
-        submitted_by = audit.current().name
-        first = PlannedRun(times[0], schedule.manual_request_id(request.id), request.arguments, submitted_by)
-        description = _describe_run(schedule, first, context)
-        obstacle = backfills.obstacle(schedule, request, description, context)
+            self._require_backfill_support("the arguments of a run")
+        submitted_by = audit.current_actor().display_name
+        first = PlannedRun(times[0], schedule.manual_run_request_id(request.id), request.arguments, submitted_by)
+        description = _build_run_description(schedule, first, context)
+        obstacle = backfills.find_first_run_blocker(schedule, request, description, context)
         if obstacle and not request.queue:
             raise ScheduleError(409, f"No run was started, because {obstacle}. Wait until that run has ended, or kill it.")
         if obstacle or len(times) > 1:
-            self._require_new_masters(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
+            self._require_backfill_support(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
             answer = self._master.check_submission(description)
             if answer.ok:
                 backfill = Backfill(request.id, tuple(times), context.now_ms, arguments=request.arguments, submitted_by=submitted_by)
-                self._enqueue(schedule, backfill, context)
+                self._enqueue_backfill(schedule, backfill, context)
         else:
             answer = await self._master.submit(description, first.request_id)
         if not answer.ok:
             raise ScheduleError(429 if answer.full else 409, answer.message)
         return answer.warning
 
-    def _enqueue(self, schedule: Schedule, backfill: Backfill, context: Context) -> None:
-        schedule = backfills.enqueue(schedule, backfill)
-        if why := limits.state_problem(schedule, context.cluster.schedules, context.cluster.policy.max_store_bytes):
+    def _enqueue_backfill(self, schedule: Schedule, backfill: Backfill, context: Context) -> None:
+        schedule = backfills.enqueue_backfill(schedule, backfill)
+        if why := limits.validate_state_store_usage(schedule, context.cluster.schedules, context.cluster.policy.max_store_bytes):
             raise ScheduleError(409, why)
-        self._store(schedule, context)
+        self._store_schedule(schedule, context)
 
-    async def _confirm_request(self, name: str, request: str, warning: str) -> Accepted:
+    async def _commit_manual_run_request(self, name: str, request: str, warning: str) -> Accepted:
         """Record a request's first driver durably, and describe the request's runs."""
-        context = self._context()
-        schedule = self._get(name, context)
-        driver_id = rules.manual_driver_id(schedule, request, 0, context)
-        driver = context.cluster.driver(driver_id)
+        context = self._build_leader_context()
+        schedule = self._get_synchronized_schedule(name, context)
+        driver_id = rules.manual_run_driver_id(schedule, request, 0, context)
+        driver = context.cluster.find_driver(driver_id)
         # A repeated request without a time would select a later occurrence than its driver may have got.
         if driver and (time := driver.description.environment.get(TIME_VARIABLE)):
             schedule = history.add_manual_run(schedule, int(datetime.fromisoformat(time).timestamp()), driver_id, request)
-        self._store(schedule, context)
-        first_s = backfills.first_time(schedule, request)
-        first_time = None if first_s is None else status.format_time(schedule, first_s)
-        accepted = Accepted(driver_id, first_time, request, backfills.count_runs(schedule, request, context), warning)
+        self._store_schedule(schedule, context)
+        first_s = backfills.first_run_time_s(schedule, request)
+        first_time = None if first_s is None else status.format_time_in_schedule_zone(schedule, first_s)
+        accepted = Accepted(driver_id, first_time, request, backfills.count_runs_of_request(schedule, request, context), warning)
         await self._master.barrier()
         return accepted
 
 
-def _parse_job(schedule: Schedule) -> DriverDescription:
-    return parse_description(placeholders.unmarked(schedule.submission))
+def _parse_job_description(schedule: Schedule) -> DriverDescription:
+    return parse_description(placeholders.without_date_formats_flag(schedule.submission))
 
 
-def _describe_run(schedule: Schedule, run: PlannedRun, context: Context) -> DriverDescription:
-    return rules.describe_run(schedule, _parse_job(schedule), run, context)
+def _build_run_description(schedule: Schedule, run: PlannedRun, context: Context) -> DriverDescription:
+    return rules.build_run_description(schedule, _parse_job_description(schedule), run, context)

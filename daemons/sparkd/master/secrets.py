@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from ..config.cluster_secret_files import ClusterSecretFiles
 from ..coordination.api import Engine
-from ..core.cluster_secrets import stage_of
+from ..core.cluster_secrets import rotation_stage
 from ..core.entities import Worker
 from ..core.revocations import fingerprint
 from ..core.states import WorkerState
@@ -33,39 +33,39 @@ class MasterSecrets:
         self._stale = False
         self._withdrawn = False
 
-    async def reload(self) -> None:
+    async def reload_cluster_secrets(self) -> None:
         """Read the cluster secrets from their files. A retired secret is not accepted, even if this master missed its removal."""
         secrets = await asyncio.to_thread(self._files.read) if self._files else None
         if secrets is None:
             return
         sent, accepted = secrets
-        if self._secrets.update(sent, [secret for secret in accepted if not self._is_retired(secret)]):
+        if self._secrets.replace_secrets(sent, [secret for secret in accepted if not self._is_secret_retired(secret)]):
             log.info("event=cluster_secrets_changed accepted=%d", len(self._secrets.accepted))
 
-    def missed_signing_key(self) -> bool:
+    def has_outdated_signing_key(self) -> bool:
         """Return whether this master lacks the current signing key."""
-        return self._revocations.missed_rotation(self._signing_key)
+        return self._revocations.has_missed_key_rotation(self._signing_key)
 
-    def missed_cluster_secret(self) -> bool:
+    def has_retired_cluster_secret(self) -> bool:
         """Return whether this master sends a retired cluster secret."""
-        return self._is_retired(self._secrets.sent)
+        return self._is_secret_retired(self._secrets.sent)
 
-    def _is_retired(self, secret: bytes) -> bool:
+    def _is_secret_retired(self, secret: bytes) -> bool:
         return self._revocations.key_expiry_s(fingerprint(secret)) != math.inf
 
-    def restrict_leadership(self, engine: Engine) -> None:
+    def update_leader_eligibility(self, engine: Engine) -> None:
         """Apply the consequences of missed rotations to the election.
 
         Without the signing key, a leader cannot verify new tokens, so any other master is a better leader. Without the cluster secret, a
         leader would declare the healthy workers dead, which is worse than having no leader.
         """
-        stale = self.missed_signing_key()
+        stale = self.has_outdated_signing_key()
         if stale and not self._stale:
             log.warning("event=signing_key_retired why=%s", json.dumps("this master missed a rotation of the signing key; run site.yml"))
         self._stale = stale
         engine.set_stale(stale)
 
-        withdrawn = self.missed_cluster_secret()
+        withdrawn = self.has_retired_cluster_secret()
         if withdrawn and not self._withdrawn:
             log.warning("event=cluster_secret_retired why=%s", json.dumps(f"{RETIRED_SECRET}; run site.yml"))
         self._withdrawn = withdrawn
@@ -76,14 +76,14 @@ class MasterSecrets:
 
         The newest secret is identified by its version, because its fingerprint would let a viewer guess a weak secret.
         """
-        newest_id = self._secrets.newest_id()
+        newest_id = self._secrets.newest_fingerprint()
         worker_stages = []
         for worker in workers:
             if worker.state != WorkerState.DEAD and worker.info.protocol == "sparkd":
-                worker_stages.append({"host": worker.info.host, "stage": stage_of(worker.info.cluster_secret_ids, newest_id).name})
+                worker_stages.append({"host": worker.info.host, "stage": rotation_stage(worker.info.cluster_secret_ids, newest_id).name})
         return {
             "version": self._revocations.key_version(newest_id),
-            "stage": stage_of(self._secrets.ids(), newest_id).name,
-            "retired": self.missed_cluster_secret(),
+            "stage": rotation_stage(self._secrets.accepted_fingerprints(), newest_id).name,
+            "retired": self.has_retired_cluster_secret(),
             "workers": worker_stages,
         }

@@ -17,7 +17,7 @@ from ..core.cluster import Cluster
 from ..core.effects import Effect, Outcome
 from ..core.recovery import PrefetchCache
 from ..core.values import Epoch, Policy
-from ..util.clock import boot_s, now
+from ..util.clock import now, seconds_since_boot
 from .pipeline import MasterCounters, Pipeline
 
 log = logging.getLogger(__name__)
@@ -80,12 +80,12 @@ class LeaderTerm:
         self._objection = objection
         self._foreseen: PrefetchCache | None = foreseen
         self._last: Pipeline | None = before._last if before is not None else None
-        self._begun = boot_s()
+        self._begun = seconds_since_boot()
         self._ended = False
         self._wake = asyncio.Event()
         self._frozen_drivers = 0  # number of drivers when the heap was last frozen
         self._served = 0  # number of times the cluster was loaded
-        self._task = asyncio.get_running_loop().create_task(self._run())
+        self._task = asyncio.get_running_loop().create_task(self._run_state_reload_loop())
 
     # Leadership changes
 
@@ -102,7 +102,7 @@ class LeaderTerm:
         if self.pipeline is not None:
             self.pipeline.resume()
 
-    def end(self) -> None:
+    def end_leader_term(self) -> None:
         """Stop acting as the leader, and discard the in-memory cluster state."""
         self._ended = True
         self._foreseen = None
@@ -112,48 +112,48 @@ class LeaderTerm:
         if pipeline is not None:
             pipeline.close()
 
-    async def ended(self) -> None:
-        """Wait for the transaction that was in flight when `end` was called."""
+    async def wait_until_stopped(self) -> None:
+        """Wait for the transaction that was in flight when `end_leader_term` was called."""
         await asyncio.wait([self._task])
 
     # Lifecycle
 
-    async def _run(self) -> None:
+    async def _run_state_reload_loop(self) -> None:
         """Load the store, and reload it whenever the pipeline fails. Retry after any error for as long as this master is the leader."""
         failures = 0  # consecutive failures
         while not self._ended:
             if failures:
-                await self._sleep(min(RETRY_S * 2 ** min(failures - 1, 10), RETRY_MAX_S))
+                await self._sleep_until_woken(min(RETRY_S * 2 ** min(failures - 1, 10), RETRY_MAX_S))
                 if self._ended:
                     return
             try:
-                await self._read()
+                await self._load_state_and_serve()
             except Interrupted:
-                await self._sleep(RETRY_S)
+                await self._sleep_until_woken(RETRY_S)
             except NotLeader as error:  # The engine calls on_deposed next.
                 log.info("event=load_refused epoch=%d why=%s", self.epoch.number, json.dumps(str(error)))
                 failures += 1
             except (StoreUnavailable, OutcomeUnknown) as error:
                 log.error("event=load_failed epoch=%d why=%s", self.epoch.number, json.dumps(str(error)))
-                self._set_error(str(error))
+                self._set_store_error(str(error))
                 failures += 1
             except Exception as error:
                 log.exception("event=load_failed epoch=%d", self.epoch.number)
-                self._set_error(f"the cluster state cannot be loaded: {type(error).__name__}")
+                self._set_store_error(f"the cluster state cannot be loaded: {type(error).__name__}")
                 failures += 1
             else:
-                began = boot_s()
+                began = seconds_since_boot()
                 while self.pipeline is not None and not self._ended:
                     self._wake.clear()
                     await self._wake.wait()
-                failures = 0 if boot_s() - began > STEADY_S else failures + 1
+                failures = 0 if seconds_since_boot() - began > STEADY_S else failures + 1
 
-    def _set_error(self, why: str) -> None:
+    def _set_store_error(self, why: str) -> None:
         if why != self.trouble:
             self.trouble = why
             self._changed()
 
-    async def _sleep(self, seconds: float) -> None:
+    async def _sleep_until_woken(self, seconds: float) -> None:
         self._wake.clear()
         if self._ended:
             return
@@ -162,24 +162,24 @@ class LeaderTerm:
         except TimeoutError:
             return
 
-    async def _read(self) -> None:
+    async def _load_state_and_serve(self) -> None:
         """Load the store and start serving. Raises the errors of Engine.load and Engine.commit."""
         if self._last is not None:
-            await self._last.ended()
+            await self._last.wait_until_stopped()
             self._last = None
-        begun = boot_s()
+        begun = seconds_since_boot()
         loaded: Loaded = await self._engine.load()
         if reason := self._objection(loaded.records):
             raise StoreUnavailable(reason)
         if self.trouble:  # Probe with an empty transaction whether the store accepts writes again.
-            await self._engine.commit((), f"{self._name()}-probe")
-        read = boot_s()
+            await self._engine.commit((), f"{self._transaction_id_prefix()}-probe")
+        read = seconds_since_boot()
         if self._ended:
             return
-        cluster, outcome = Cluster.recover(self._policy, loaded.records, now(), self._foreseen)
+        cluster, outcome = Cluster.recover_from_records(self._policy, loaded.records, now(), self._foreseen)
         self._foreseen = None
         self._served += 1
-        left = (SetAside(item.kind, item.id, item.why, LEFT) for item in cluster.unreadable)
+        left = (SetAside(item.kind, item.id, item.why, LEFT) for item in cluster.unreadable_records)
         logged = set(self.set_aside)
         self.set_aside = tuple(dict.fromkeys((*self.set_aside, *loaded.set_aside, *left)))
         for item in self.set_aside:
@@ -189,10 +189,10 @@ class LeaderTerm:
         pipeline = Pipeline(
             cluster,
             self._engine,
-            term=self._name(),
+            term=self._transaction_id_prefix(),
             carry_out=self._carry_out,
-            stored=self._on_stored,
-            broken=self._broken,
+            stored=self._on_outcome_stored,
+            broken=self._handle_pipeline_failure,
             refusal=self._refusal,
             figures=self._figures,
         )
@@ -200,9 +200,9 @@ class LeaderTerm:
             pipeline.suspend()
         self.pipeline = self._last = pipeline
         self.trouble = ""
-        pipeline.begin(outcome)
-        self._freeze(cluster)
-        done = boot_s()
+        pipeline.queue_recovery_outcome(outcome)
+        self._freeze_gc_objects(cluster)
+        done = seconds_since_boot()
         if self._served == 1:
             self.times = RecoveryTimes(read - begun, done - read, done - self._begun, len(loaded.records))
         log.info(
@@ -211,23 +211,23 @@ class LeaderTerm:
         )
         self._changed()
 
-    def _on_stored(self, outcome: Outcome) -> None:
+    def _on_outcome_stored(self, outcome: Outcome) -> None:
         cluster = self.pipeline.cluster if self.pipeline is not None else None
         if cluster is not None and _driver_count(cluster) >= self._frozen_drivers + FREEZE_DRIVERS:
             gc.collect()  # Collect first, because garbage that gc.freeze() captures is not freed until this master stops being the leader.
-            self._freeze(cluster)
+            self._freeze_gc_objects(cluster)
         self._stored(outcome)
 
-    def _freeze(self, cluster: Cluster) -> None:
+    def _freeze_gc_objects(self, cluster: Cluster) -> None:
         """Exempt all current objects from garbage collection, so that a long driver queue does not lengthen the collector's pauses."""
         gc.freeze()
         self._frozen_drivers = _driver_count(cluster)
 
-    def _name(self) -> str:
+    def _transaction_id_prefix(self) -> str:
         """Return the prefix for transaction ids. It differs for each elected leader, and after each reload of the store."""
         return f"{self.epoch.number}-{self._served}"
 
-    def _broken(self, error: Exception) -> None:
+    def _handle_pipeline_failure(self, error: Exception) -> None:
         """Trigger a reload after the pipeline has failed. The pipeline has already rejected its pending requests."""
         log.error("event=pipeline_broken epoch=%d kind=%s why=%s", self.epoch.number, type(error).__name__, json.dumps(str(error)))
         self.pipeline = None

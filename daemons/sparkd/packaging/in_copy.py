@@ -14,7 +14,7 @@ from setuptools import build_meta
 
 
 @contextmanager
-def _copied() -> Iterator[None]:
+def _enter_temporary_copy() -> Iterator[None]:
     source = Path.cwd()
     with tempfile.TemporaryDirectory() as folder:
         ignored = shutil.ignore_patterns("build", "*.egg-info", "__pycache__")
@@ -29,13 +29,13 @@ def _copied() -> Iterator[None]:
 
 def build_wheel(wheel_directory: str, config_settings: Any = None, metadata_directory: str | None = None) -> str:
     """Build the wheel and return its file name."""
-    with _copied():
+    with _enter_temporary_copy():
         return str(build_meta.build_wheel(wheel_directory, config_settings, metadata_directory))
 
 
 def build_sdist(sdist_directory: str, config_settings: Any = None) -> str:
     """Build the source distribution and return its file name."""
-    with _copied():
+    with _enter_temporary_copy():
         return str(build_meta.build_sdist(sdist_directory, config_settings))
 
 

@@ -45,12 +45,12 @@ class ActiveProcess:
         return self.report.ref
 
     @property
-    def supervise(self) -> bool:
+    def is_supervised(self) -> bool:
         """Whether the process is a supervised driver, which is restarted after a failure."""
         return self.description is not None and self.description.supervise
 
     @property
-    def description_lost(self) -> bool:
+    def is_description_lost(self) -> bool:
         """Whether this is a driver whose description was lost together with its launch.json file.
 
         The worker then cannot restart the driver, and cannot determine whether the driver is supervised.
@@ -68,15 +68,15 @@ class ActiveProcess:
         return self.description is not None and (bool(self.description.retries) or self.disconnect_timeout_s is not None)
 
     @property
-    def needs_contact(self) -> bool:
+    def needs_leader_contact(self) -> bool:
         """Whether the process's shim may be enforcing a disconnect timeout."""
-        return self.description_lost or self.disconnect_timeout_s is not None
+        return self.is_description_lost or self.disconnect_timeout_s is not None
 
-    def grace_s(self, default_s: float) -> float:
+    def grace_period_s(self, default_s: float) -> float:
         """Return the seconds from SIGTERM to SIGKILL. `default_s` is the worker's setting."""
         return default_s if self.description is None or self.description.grace_s is None else self.description.grace_s
 
-    async def unless_terminated(self, work: Awaitable[T]) -> T:
+    async def await_unless_terminated(self, work: Awaitable[T]) -> T:
         """Await `work`, but cancel it and raise TerminationRequested if a kill or stop request arrives."""
         task = asyncio.ensure_future(work)
         requested = asyncio.ensure_future(self.ending.wait())

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from ..core.values import ProcessRef
-from ..util.clock import boot_s
+from ..util.clock import seconds_since_boot
 from .files import Layout
 
 log = logging.getLogger(__name__)
@@ -29,7 +29,7 @@ log = logging.getLogger(__name__)
 MAX_UNANSWERED = 1024
 
 
-def memory_directory() -> Path | None:
+def ensure_tmpfs_directory() -> Path | None:
     """Return a directory in memory that only this account can write, or None if there is none."""
     from_systemd = os.environ.get("RUNTIME_DIRECTORY", "").partition(":")[0]
     path = Path(from_systemd or f"/dev/shm/sparkd-{os.getuid()}")  # noqa: S108 The owner and the mode are checked below.
@@ -50,25 +50,25 @@ class Contact:
     """The heartbeats that a leader has echoed. `directory` is None if this worker cannot support disconnect timeouts."""
 
     def __init__(self, layout: Layout) -> None:
-        self.directory = memory_directory()
+        self.directory = ensure_tmpfs_directory()
         self.send_heartbeat: Callable[[], None] = lambda: None
         self._layout = layout
         self._unanswered: deque[float] = deque(maxlen=MAX_UNANSWERED)
         self._echoed_s = float("-inf")
         self._echo = asyncio.Event()
 
-    def path(self, ref: ProcessRef) -> Path:
+    def contact_file_path(self, ref: ProcessRef) -> Path:
         """Return an attempt's file. Several workers may share the directory, so the name depends on the work directory."""
         assert self.directory is not None  # noqa: S101 The leader sends such drivers only to workers that have a directory.
-        digest = hashlib.sha256(os.fsencode(self._layout.process(ref.owner, ref.number))).hexdigest()
+        digest = hashlib.sha256(os.fsencode(self._layout.process_work_dir(ref.owner, ref.number))).hexdigest()
         return self.directory / f"contact-{digest[:32]}"
 
-    def stamp(self) -> float:
+    def record_heartbeat_sent(self) -> float:
         """Return the time for a heartbeat that is about to be sent."""
-        self._unanswered.append(boot_s())
+        self._unanswered.append(seconds_since_boot())
         return self._unanswered[-1]
 
-    def renew(self, sent_s: float, attempts: Iterable[ProcessRef]) -> None:
+    def record_heartbeat_echo(self, sent_s: float, attempts: Iterable[ProcessRef]) -> None:
         """Record the leader's echo of a heartbeat in the files of these attempts."""
         if sent_s not in self._unanswered:  # The heartbeat was sent before a reboot, when the clock had another origin.
             return
@@ -78,30 +78,30 @@ class Contact:
         self._echo.set()
         for ref in attempts:
             try:
-                self._write(self.path(ref), sent_s)
+                self._write_contact_time(self.contact_file_path(ref), sent_s)
             except OSError as error:
-                log.error("event=contact_not_recorded process=%s path=%s why=%s", ref, self.path(ref), error.strerror)
+                log.error("event=contact_not_recorded process=%s path=%s why=%s", ref, self.contact_file_path(ref), error.strerror)
 
-    def _write(self, path: Path, sent_s: float) -> None:
+    def _write_contact_time(self, path: Path, sent_s: float) -> None:
         """Overwrite a file in place with a text of fixed length, which needs no free space."""
         if not path.parent.is_dir():  # systemd-logind empties /dev/shm when an account logs out.
-            memory_directory()
+            ensure_tmpfs_directory()
         fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
         try:
             os.pwrite(fd, f"{sent_s:020.6f}\n".encode(), 0)
         finally:
             os.close(fd)
 
-    async def confirm(self) -> float:
+    async def wait_for_heartbeat_echo(self) -> float:
         """Wait until a leader has echoed a new heartbeat, and return the time at which the heartbeat was sent."""
-        asked_s = boot_s()
+        asked_s = seconds_since_boot()
         self.send_heartbeat()
         while self._echoed_s < asked_s:
             self._echo.clear()
             await self._echo.wait()
         return self._echoed_s
 
-    def forget(self, ref: ProcessRef) -> None:
+    def remove_contact_file(self, ref: ProcessRef) -> None:
         """Remove the file of an attempt that has ended."""
         with contextlib.suppress(OSError):
-            self.path(ref).unlink()
+            self.contact_file_path(ref).unlink()

@@ -34,46 +34,46 @@ RENAME_EXCHANGE = 2  # linux/fs.h
 AT_FDCWD = -100
 
 
-def where(work_dir: Path, state_dir: Path | None = None) -> Layout:
+def find_layout(work_dir: Path, state_dir: Path | None = None) -> Layout:
     """Return a worker's paths without changing anything. If no control directory exists yet, use the preferred location."""
-    present = _existing(work_dir, state_dir) or _candidates(work_dir, state_dir)
+    present = _find_existing_dirs(work_dir, state_dir) or _candidate_paths(work_dir, state_dir)
     return Layout(work_dir.absolute(), present[0])
 
 
-def take(work_dir: Path, state_dir: Path | None = None) -> tuple[Layout, Lock]:
+def create_and_lock(work_dir: Path, state_dir: Path | None = None) -> tuple[Layout, Lock]:
     """Create and lock a work directory, and create or move its control directory. Raises WorkDirError."""
     root = work_dir.absolute()
     try:
         root.mkdir(mode=0o755, parents=True, exist_ok=True)
-        present = _existing(root, state_dir)
+        present = _find_existing_dirs(root, state_dir)
         if not present:
-            layout = Layout(root, _create_or_move(None, root, state_dir))
+            layout = Layout(root, _create_or_move_dir(None, root, state_dir))
             lock = Lock(layout)
         else:
-            layout, lock = _lock_existing(root, present, state_dir)
-        restore(layout)
+            layout, lock = _lock_and_relocate(root, present, state_dir)
+        restore_work_dir(layout)
     except OSError as error:
         raise WorkDirError(f"cannot use the work directory {root}: {error.strerror} ({error.filename})") from error
     # The work directory `root` may be a symlink, which a user may later replace with a real directory. The worker would then search
     # for its state in ROOT.sparkd. Make that path a link to the current control directory.
     if root.is_symlink():
         with contextlib.suppress(OSError):
-            _beside(root).symlink_to(layout.control)
+            _sibling_control_dir(root).symlink_to(layout.control)
     return layout, lock
 
 
-def forget(layout: Layout) -> Path:
+def archive_control_dir(layout: Layout) -> Path:
     """Rename the control directory so that no worker uses it again, and return the new path. Raises OSError."""
     kept = layout.control.with_name(f"{layout.control.name}.forgotten-{_timestamp()}")
     layout.control.rename(kept)
-    for path in (layout.root / SUFFIX, _beside(layout.root), _beside(_real(layout.root))):
+    for path in (layout.root / SUFFIX, _sibling_control_dir(layout.root), _sibling_control_dir(_resolve_symlinks(layout.root))):
         if path.is_symlink() and not path.exists():
             path.unlink()
     return kept
 
 
-def forgotten_layouts(layout: Layout) -> list[Layout]:
-    """Return a layout for each control directory that `forget` has renamed."""
+def archived_layouts(layout: Layout) -> list[Layout]:
+    """Return a layout for each control directory that `archive_control_dir` has renamed."""
     layouts = []
     for path in sorted(layout.control.parent.glob(f"{glob.escape(layout.control.name)}.forgotten-*")):
         with contextlib.suppress(OSError):
@@ -82,11 +82,13 @@ def forgotten_layouts(layout: Layout) -> list[Layout]:
     return layouts
 
 
-def restore(layout: Layout) -> None:
+def restore_work_dir(layout: Layout) -> None:
     """Recreate the work directory and its .sparkd symlink if they are missing. Raises OSError."""
     layout.root.mkdir(mode=0o755, parents=True, exist_ok=True)
     old = layout.root / SUFFIX
-    if layout.control == _real(layout.root) / SUFFIX:  # No link is needed if the control directory is still inside the work directory.
+    if (
+        layout.control == _resolve_symlinks(layout.root) / SUFFIX
+    ):  # No link is needed if the control directory is still inside the work directory.
         return
     if old.is_symlink() and old.readlink() != layout.control:  # A link that points elsewhere was copied from another work directory.
         old.unlink()
@@ -95,7 +97,7 @@ def restore(layout: Layout) -> None:
             old.symlink_to(layout.control)
 
 
-def _lock_existing(root: Path, present: tuple[Path, ...], state_dir: Path | None) -> tuple[Layout, Lock]:
+def _lock_and_relocate(root: Path, present: tuple[Path, ...], state_dir: Path | None) -> tuple[Layout, Lock]:
     """Lock an existing control directory, then move it if necessary.
 
     The lock is taken first, so the directory is never moved while another worker uses it.
@@ -103,48 +105,48 @@ def _lock_existing(root: Path, present: tuple[Path, ...], state_dir: Path | None
     lock = Lock(Layout(root, present[0]))
     try:
         for other in present[1:]:
-            _retire(Layout(root, other))
-        first = _candidates(root, state_dir)[0]
-        stays = present[0] == _real(first.parent) / first.name if state_dir else present[0] != _real(root) / SUFFIX
+            _rename_outdated_dir(Layout(root, other))
+        first = _candidate_paths(root, state_dir)[0]
+        stays = present[0] == _resolve_symlinks(first.parent) / first.name if state_dir else present[0] != _resolve_symlinks(root) / SUFFIX
         try:
-            layout = Layout(root, present[0] if stays else _create_or_move(present[0], root, state_dir))
+            layout = Layout(root, present[0] if stays else _create_or_move_dir(present[0], root, state_dir))
         except WorkDirError as error:
             if state_dir:
                 raise
             log.warning("event=control_directory_not_moved directory=%s why=%s", present[0], error)
             layout = Layout(root, present[0])  # The old location still has the state of running processes.
-        layout.make()
+        layout.create_directories()
     except BaseException:
-        lock.release()
+        lock.release_lock()
         raise
-    if not lock.holds(layout.control / "lock"):  # The directory was copied to another file system, so it has a new lock file.
-        lock.release()
+    if not lock.is_locked_file(layout.control / "lock"):  # The directory was copied to another file system, so it has a new lock file.
+        lock.release_lock()
         lock = Lock(layout)
     return layout, lock
 
 
-def _real(path: Path) -> Path:
+def _resolve_symlinks(path: Path) -> Path:
     return Path(os.path.realpath(path))  # Path.resolve raises on a symlink loop, which an interrupted move can leave behind.
 
 
-def _beside(root: Path) -> Path:
+def _sibling_control_dir(root: Path) -> Path:
     return root.parent / (root.name + SUFFIX)
 
 
-def _candidates(work_dir: Path, state_dir: Path | None) -> tuple[Path, ...]:
+def _candidate_paths(work_dir: Path, state_dir: Path | None) -> tuple[Path, ...]:
     """Return the possible paths of the control directory, in the order of preference."""
-    name = _id(work_dir)
+    name = _work_dir_id(work_dir)
     state = Path(os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state"))  # noqa: PTH111 Path raises if there is no home
     own = (state_dir.absolute() / name,) if state_dir else ()
-    return (*own, _beside(_real(work_dir)), *((state / "sparkd" / name,) if state.is_absolute() else ()))
+    return (*own, _sibling_control_dir(_resolve_symlinks(work_dir)), *((state / "sparkd" / name,) if state.is_absolute() else ()))
 
 
-def _id(work_dir: Path) -> str:
-    real = _real(work_dir)
-    return f"{real.name}-{hashlib.sha256(_machine() + os.fsencode(real)).hexdigest()[:16]}"
+def _work_dir_id(work_dir: Path) -> str:
+    real = _resolve_symlinks(work_dir)
+    return f"{real.name}-{hashlib.sha256(_read_machine_id() + os.fsencode(real)).hexdigest()[:16]}"
 
 
-def _machine() -> bytes:
+def _read_machine_id() -> bytes:
     """Return the machine id, which distinguishes hosts that share a home directory. It is empty in most containers."""
     try:
         return Path("/etc/machine-id").read_bytes().strip()
@@ -152,24 +154,24 @@ def _machine() -> bytes:
         return b""
 
 
-def _existing(work_dir: Path, state_dir: Path | None) -> tuple[Path, ...]:
+def _find_existing_dirs(work_dir: Path, state_dir: Path | None) -> tuple[Path, ...]:
     """Return the existing control directories of a work directory, most recently used first. Normally there is at most one."""
-    places = _candidates(work_dir, state_dir)
-    old = _real(work_dir) / SUFFIX
-    expected = {old, *(_real(place) for place in places)}
+    places = _candidate_paths(work_dir, state_dir)
+    old = _resolve_symlinks(work_dir) / SUFFIX
+    expected = {old, *(_resolve_symlinks(place) for place in places)}
     found: dict[Path, float] = {}
-    for path in (old, _beside(work_dir.absolute()), *places):
+    for path in (old, _sibling_control_dir(work_dir.absolute()), *places):
         with contextlib.suppress(OSError):
-            real = _real(path)
-            if path == old and real not in expected and real.name != _id(work_dir):
+            real = _resolve_symlinks(path)
+            if path == old and real not in expected and real.name != _work_dir_id(work_dir):
                 continue  # The link was copied from another work directory and points to that worker's state.
             files = [file for file in (real / "journal", real / "state.json", real / "run") if file.exists()]
-            if (files or real == old) and real.is_dir() and _is_ours(path, work_dir):
+            if (files or real == old) and real.is_dir() and _has_trusted_owner(path, work_dir):
                 found[real] = max((file.stat().st_mtime for file in files), default=0.0)
     return tuple(sorted(found, key=lambda path: -found[path]))
 
 
-def _is_ours(path: Path, work_dir: Path) -> bool:
+def _has_trusted_owner(path: Path, work_dir: Path) -> bool:
     """Return whether the current user or the work directory's owner owns `path`. Raises OSError.
 
     In a world-writable parent directory, another user could have created the path.
@@ -178,19 +180,19 @@ def _is_ours(path: Path, work_dir: Path) -> bool:
     return owner == os.geteuid() or (work_dir.exists() and owner == work_dir.stat().st_uid)
 
 
-def _create_or_move(old: Path | None, root: Path, state_dir: Path | None) -> Path:
+def _create_or_move_dir(old: Path | None, root: Path, state_dir: Path | None) -> Path:
     """Move `old` to the first usable location, or create a new control directory there if `old` is None. Raises WorkDirError."""
     problems = []
-    for new in _candidates(root, state_dir)[: 1 if state_dir else None]:
+    for new in _candidate_paths(root, state_dir)[: 1 if state_dir else None]:
         try:
             new.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             if new.is_symlink() and not new.exists():
                 new.unlink()
             if old is not None:
-                _move(old, new)
+                _move_and_leave_symlink(old, new)
                 log.info("event=control_directory_moved old=%s new=%s", old, new)
-            Layout(root, new).make()
-            if _is_ours(new, root):
+            Layout(root, new).create_directories()
+            if _has_trusted_owner(new, root):
                 return new
             problems.append(f"{new}: owned by another user")
         except OSError as error:
@@ -200,21 +202,21 @@ def _create_or_move(old: Path | None, root: Path, state_dir: Path | None) -> Pat
     )
 
 
-def _retire(layout: Layout) -> None:
+def _rename_outdated_dir(layout: Layout) -> None:
     """Rename an outdated control directory so that the worker no longer uses it.
 
     Drivers and executors may still have files open there. orphan_scan.py finds these processes later by scanning /proc.
     """
     lock = Lock(layout)
-    retired = _retired_name(layout.control)
+    retired = _outdated_dir_path(layout.control)
     try:
         layout.control.rename(retired)
     finally:
-        lock.release()
+        lock.release_lock()
     log.warning("event=control_directory_set_aside directory=%s why=another control directory was used more recently", retired)
 
 
-def _retired_name(path: Path) -> Path:
+def _outdated_dir_path(path: Path) -> Path:
     return path.with_name(f"{path.name}{ASIDE}{_timestamp()}")
 
 
@@ -222,7 +224,7 @@ def _timestamp() -> str:
     return time.strftime("%Y%m%d%H%M%S")
 
 
-def _move(old: Path, new: Path) -> None:
+def _move_and_leave_symlink(old: Path, new: Path) -> None:
     """Move a directory and leave a symlink in its place. Raises OSError.
 
     Each driver and executor has a parent process (shim) that writes the exit status into this directory. If the path is missing at that
@@ -239,27 +241,27 @@ def _move(old: Path, new: Path) -> None:
             new.rmdir()  # This fails unless the directory is empty.
         new.symlink_to(new)
     try:
-        _exchange(old, new)
+        _swap_dir_and_symlink(old, new)
     except OSError as error:
         new.unlink()
         if error.errno != errno.EXDEV:
             raise
-        _copy(old, new)
+        _move_across_file_systems(old, new)
 
 
-def _copy(old: Path, new: Path) -> None:
+def _move_across_file_systems(old: Path, new: Path) -> None:
     """Move a directory to another file system.
 
     Running processes hold locks on files in the directory, and the copied files are not locked. orphan_scan.py later replaces each copied
     lock file with a link to the original, which is still open. Raises OSError.
     """
-    partial, retired = new.with_name(f"{new.name}{ASIDE}"), _retired_name(old)
+    partial, retired = new.with_name(f"{new.name}{ASIDE}"), _outdated_dir_path(old)
     shutil.rmtree(partial, ignore_errors=True)
     shutil.copytree(old, partial, symlinks=True)
     partial.rename(new)
     retired.symlink_to(new)
     try:
-        _exchange(old, retired)
+        _swap_dir_and_symlink(old, retired)
     except OSError:
         retired.unlink()
         shutil.rmtree(new, ignore_errors=True)
@@ -271,7 +273,7 @@ def _copy(old: Path, new: Path) -> None:
     shutil.rmtree(retired, ignore_errors=True)
 
 
-def _exchange(directory: Path, name: Path) -> None:
+def _swap_dir_and_symlink(directory: Path, name: Path) -> None:
     """Swap a directory and a symlink on the same file system, atomically if possible. Raises OSError."""
     libc = ctypes.CDLL(None, use_errno=True)
     with contextlib.suppress(AttributeError):

@@ -12,7 +12,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 
-from .control_dir import restore
+from .control_dir import restore_work_dir
 from .files import Layout, Lock
 from .journal import Journal
 from .pool import Pool
@@ -26,21 +26,21 @@ async def maintain_directories(layout: Layout, lock: Lock, journal: Journal, poo
     """Check and repair the directories every second. Raises WorkDirError if another worker locked them after the lock file was deleted."""
     last_error = ""
 
-    def is_intact() -> bool:
-        return layout.state.exists() and journal.exists_on_disk() and lock.exists_on_disk() and pool.is_intact()
+    def are_control_files_intact() -> bool:
+        return layout.state_file.exists() and journal.exists_on_disk() and lock.exists_on_disk() and pool.are_control_files_intact()
 
     while True:
         await asyncio.sleep(CHECK_INTERVAL_S)
         try:
-            await asyncio.to_thread(restore, layout)
-            # The first call of `is_intact` runs in a thread, because the file system may hang. A process that finishes meanwhile deletes
+            await asyncio.to_thread(restore_work_dir, layout)
+            # The first call of `are_control_files_intact` runs in a thread, because the file system may hang. A process that finishes meanwhile deletes
             # its own files, which causes a false alarm. The second call runs on the event loop, where that race cannot occur.
-            if not await asyncio.to_thread(is_intact) and not is_intact():
-                await asyncio.to_thread(layout.make)
-                lock.renew()
+            if not await asyncio.to_thread(are_control_files_intact) and not are_control_files_intact():
+                await asyncio.to_thread(layout.create_directories)
+                lock.relock_if_deleted()
                 await save_state()
-                await journal.renew()
-                await pool.renew()
+                await journal.rewrite_if_missing()
+                await pool.restore_control_files()
                 log.warning("event=control_directory_restored directory=%s why=files in it were deleted or moved", layout.control)
             last_error = ""
         except OSError as error:

@@ -32,14 +32,14 @@ class DiscoveryError(Exception):
     """A configured resource could not be discovered. The message names the configuration key and the fix."""
 
 
-def discover(settings: WorkerSettings) -> WorkerSettings:
+def discover_resources(settings: WorkerSettings) -> WorkerSettings:
     """Return `settings` with the discovered resource addresses. Blocks while the scripts run. Raises DiscoveryError."""
-    found = _allocated(settings.resources_file) if settings.resources_file is not None else {}
+    found = _read_resources_file(settings.resources_file) if settings.resources_file is not None else {}
     # Scripts get the same environment as executors, which includes spark-env.sh and excludes the daemon's secrets.
     environment = settings.environment if settings.environment_is_whole else None
     for request in settings.resource_requests:
         if request.name not in found:
-            found[request.name] = _discovered(request, environment)
+            found[request.name] = _discover_with_script(request, environment)
         if len(found[request.name]) < request.amount:
             where = settings.resources_file or request.script
             summary = f"{len(found[request.name])} ({', '.join(found[request.name][:20])})"
@@ -49,7 +49,7 @@ def discover(settings: WorkerSettings) -> WorkerSettings:
     return dataclasses.replace(settings, resources={name: addresses for name, addresses in found.items() if addresses})
 
 
-def _allocated(path: Path) -> dict[str, tuple[str, ...]]:
+def _read_resources_file(path: Path) -> dict[str, tuple[str, ...]]:
     """Return the addresses that spark.worker.resourcesFile allocates to this worker, by resource name."""
     key = "spark.worker.resourcesFile"
     try:
@@ -64,17 +64,17 @@ def _allocated(path: Path) -> dict[str, tuple[str, ...]]:
     except (KeyError, TypeError):
         example = '[{"id": {"componentName": "spark.worker", "resourceName": "gpu"}, "addresses": ["0", "1"]}]'
         raise DiscoveryError(f"{key} = {path}: expected a list such as {example}") from None
-    return {name: _addresses(addresses, f"{key} = {path}: {name}") for name, addresses in own}
+    return {name: _validate_addresses(addresses, f"{key} = {path}: {name}") for name, addresses in own}
 
 
-def _discovered(request: ResourceRequest, environment: Mapping[str, str] | None) -> tuple[str, ...]:
+def _discover_with_script(request: ResourceRequest, environment: Mapping[str, str] | None) -> tuple[str, ...]:
     """Run a discovery script and return the addresses that it prints."""
     key = f"{request.key('discoveryScript')} = {request.script}"
     if not request.script:
         more = "set a discoveryScript, or list the addresses in spark.worker.resourcesFile"
         raise DiscoveryError(f"{request.key('amount')} = {request.amount}, but no addresses are configured: {more}")
     try:
-        code, output, errors = _run([request.script], environment)
+        code, output, errors = _run_script([request.script], environment)
     except OSError as error:
         raise DiscoveryError(f"{key}: cannot be run: {error.strerror}") from None
     except subprocess.TimeoutExpired:
@@ -88,10 +88,10 @@ def _discovered(request: ResourceRequest, environment: Mapping[str, str] | None)
         raise DiscoveryError(f"{key}: must print one line of JSON such as {EXAMPLE}, not {output.strip()[:SHOWN]!r}") from None
     if name != request.name:
         raise DiscoveryError(f"{key}: printed the resource name {str(name)[:SHOWN]!r}, expected {request.name!r}")
-    return _addresses(addresses, key)
+    return _validate_addresses(addresses, key)
 
 
-def _run(command: Sequence[str], environment: Mapping[str, str] | None) -> tuple[int, str, str]:
+def _run_script(command: Sequence[str], environment: Mapping[str, str] | None) -> tuple[int, str, str]:
     """Run a command and return its exit code, stdout and stderr. A timeout kills its process group. Raises OSError, TimeoutExpired."""
     pipe = subprocess.PIPE
     with subprocess.Popen(
@@ -106,7 +106,7 @@ def _run(command: Sequence[str], environment: Mapping[str, str] | None) -> tuple
         return script.returncode, output, errors
 
 
-def _addresses(value: Json, where: str) -> tuple[str, ...]:
+def _validate_addresses(value: Json, where: str) -> tuple[str, ...]:
     if not isinstance(value, list) or not all(isinstance(one, str | int) and not isinstance(one, bool) and str(one) for one in value):
         raise DiscoveryError(f"{where}: the addresses must be a list of strings")
     found = tuple(str(one) for one in value)
@@ -116,7 +116,7 @@ def _addresses(value: Json, where: str) -> tuple[str, ...]:
     return found
 
 
-def allocation(component: str, resources: Mapping[str, Sequence[str]]) -> str:
+def format_resources_file(component: str, resources: Mapping[str, Sequence[str]]) -> str:
     """Return the contents of a process's resources file. `component` is spark.driver or spark.executor.
 
     Source: StandaloneResourceUtils.prepareResourcesFile.

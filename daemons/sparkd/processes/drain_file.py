@@ -19,7 +19,7 @@ NAME = "maintenance.json"
 RESUME = "resume"
 
 
-def _path(layout: Layout) -> Path:
+def _maintenance_file_path(layout: Layout) -> Path:
     return layout.control / NAME
 
 
@@ -29,7 +29,7 @@ def read_mode(layout: Layout) -> MaintenanceMode:
     The file exists only while the worker is drained. An unreadable file therefore counts as "out" (accept no new work).
     """
     try:
-        contents = read_json(_path(layout))
+        contents = read_json(_maintenance_file_path(layout))
     except FileNotFoundError:
         return ""
     except (OSError, ValueError):
@@ -43,7 +43,7 @@ def write_mode(layout: Layout, wish: MaintenanceMode) -> None:
     if wish:
         write_json(str(layout.control), NAME, {"wish": wish})
         return
-    _path(layout).unlink(missing_ok=True)
+    _maintenance_file_path(layout).unlink(missing_ok=True)
     sync_directory(str(layout.control))
 
 
@@ -52,7 +52,7 @@ def request_resume(layout: Layout) -> None:
     (layout.control / RESUME).touch()
 
 
-def take_resume_request(layout: Layout) -> bool:
+def consume_resume_request(layout: Layout) -> bool:
     """Remove the request of `request_resume`, and return whether there was one."""
     try:
         (layout.control / RESUME).unlink()

@@ -34,18 +34,18 @@ class WorkDirError(Exception):
     """The work directory cannot be used. The message explains how to fix the problem."""
 
 
-def directory_name(owner: str) -> str:
+def encode_directory_name(owner: str) -> str:
     """Encode an arbitrary id as a single path component that does not start with a dot."""
     name = urllib.parse.quote(owner, safe=" +=,@")
     return "%2E" + name[1:] if name.startswith(".") else name or "%"
 
 
-def owner_of(name: str) -> str:
-    """Decode a name that `directory_name` returned."""
+def decode_directory_name(name: str) -> str:
+    """Decode a name that `encode_directory_name` returned."""
     return "" if name == "%" else urllib.parse.unquote(name)
 
 
-def is_at(fd: int, path: Path) -> bool:
+def is_open_file_at_path(fd: int, path: Path) -> bool:
     """Return whether the open file `fd` is the file that is currently at `path`."""
     try:
         return os.path.samestat(os.fstat(fd), path.stat())
@@ -61,38 +61,38 @@ class Layout:
     control: Path
 
     @property
-    def runs(self) -> Path:
+    def runs_dir(self) -> Path:
         """The parent of all per-process control directories."""
         return self.control / "run"
 
     @property
-    def journal(self) -> Path:
+    def journal_file(self) -> Path:
         """The journal file."""
         return self.control / "journal"
 
     @property
-    def state(self) -> Path:
+    def state_file(self) -> Path:
         """The file that stores the worker's State."""
         return self.control / "state.json"
 
-    def process(self, owner: str, number: int) -> Path:
+    def process_work_dir(self, owner: str, number: int) -> Path:
         """Return the directory that a process runs in."""
-        return self.root / directory_name(owner) / str(number)
+        return self.root / encode_directory_name(owner) / str(number)
 
-    def attempt(self, ref: ProcessRef) -> Path:
+    def attempt_control_dir(self, ref: ProcessRef) -> Path:
         """Return the directory in which the worker keeps the launch.json and other state files of the process `ref`."""
-        return self.runs / directory_name(ref.owner) / f"{ref.kind[0]}{ref.number}"
+        return self.runs_dir / encode_directory_name(ref.owner) / f"{ref.kind[0]}{ref.number}"
 
-    def make(self) -> None:
+    def create_directories(self) -> None:
         """Create the work directory and the control directory. Raises OSError."""
         self.root.mkdir(mode=0o755, parents=True, exist_ok=True)
-        for path in (self.control, self.runs):
+        for path in (self.control, self.runs_dir):
             path.mkdir(mode=0o700, exist_ok=True)
 
-    def ref(self, attempt: Path) -> ProcessRef:
+    def process_ref_from_dir(self, attempt: Path) -> ProcessRef:
         """Return the process that an attempt's control directory belongs to. Raises ValueError."""
         kind: Literal["driver", "executor"] = "driver" if attempt.name.startswith("d") else "executor"
-        return ProcessRef(kind, owner_of(attempt.parent.name), int(attempt.name[1:]))
+        return ProcessRef(kind, decode_directory_name(attempt.parent.name), int(attempt.name[1:]))
 
 
 class Lock:
@@ -105,7 +105,7 @@ class Lock:
         try:
             self._fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
         except OSError as error:
-            raise WorkDirError(cannot_write(error, path)) from error
+            raise WorkDirError(format_write_error(error, path)) from error
         try:
             fcntl.flock(self._fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
@@ -120,22 +120,22 @@ class Lock:
         except OSError:
             pass  # The pid is only informational, so a full disk must not prevent locking.
 
-    def holds(self, path: Path) -> bool:
+    def is_locked_file(self, path: Path) -> bool:
         """Return whether `path` is the locked file, which may have been moved since it was locked."""
-        return is_at(self._fd, path)
+        return is_open_file_at_path(self._fd, path)
 
     def exists_on_disk(self) -> bool:
         """Return whether the lock file still exists."""
-        return self.holds(self._layout.control / "lock")
+        return self.is_locked_file(self._layout.control / "lock")
 
-    def renew(self) -> None:
+    def relock_if_deleted(self) -> None:
         """Recreate and lock the lock file if it was deleted. Raises WorkDirError if another worker locked it first."""
         if not self.exists_on_disk():
             fresh = Lock(self._layout)
             os.close(self._fd)
             self._fd = fresh._fd
 
-    def release(self) -> None:
+    def release_lock(self) -> None:
         """Release the lock."""
         os.close(self._fd)
 
@@ -169,31 +169,31 @@ def load_state(layout: Layout) -> State | None:
     number, the worker could accept commands from a former leader.
     """
     try:
-        return codec.decode(State, read_json(layout.state))
+        return codec.decode(State, read_json(layout.state_file))
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise WorkDirError(f"{layout.state} cannot be read: {error.strerror}; check its owner, its mode and its disk") from error
+        raise WorkDirError(f"{layout.state_file} cannot be read: {error.strerror}; check its owner, its mode and its disk") from error
     except ValueError as error:
         raise WorkDirError(
-            f"{layout.state} is damaged ({error}); to discard the worker's cluster membership and process records, run: "
+            f"{layout.state_file} is damaged ({error}); to discard the worker's cluster membership and process records, run: "
             f"sparkd reset-worker --work-dir {layout.root}"
         ) from error
 
 
 def save_state(layout: Layout, state: State) -> None:
     """Store the state, atomically and durably. Raises OSError."""
-    write_json(str(layout.control), layout.state.name, codec.encode(state), NEXT_STATE)
-    reserve_state(layout)
+    write_json(str(layout.control), layout.state_file.name, codec.encode(state), NEXT_STATE)
+    reserve_state_file_space(layout)
 
 
-def reserve_state(layout: Layout) -> None:
+def reserve_state_file_space(layout: Layout) -> None:
     """Reserve the disk space of the next `save_state`, because a worker with a full disk must still store a new leader's epoch."""
     with contextlib.suppress(OSError), (layout.control / NEXT_STATE).open("ab") as file:
         os.posix_fallocate(file.fileno(), 0, RESERVED)
 
 
-def cannot_write(error: OSError, place: Path) -> str:
+def format_write_error(error: OSError, place: Path) -> str:
     """Format a write error. `place` is the path to report if the error has no file name."""
     return f"cannot write {error.filename or place}: {error.strerror}"
 
@@ -210,7 +210,7 @@ def read_json(path: Path) -> Json:
         raise ValueError(f"{path} is nested too deeply") from error
 
 
-def write_private(path: Path, value: Json) -> None:
+def write_private_json(path: Path, value: Json) -> None:
     """Write a file that only this user can read (its directory is 0700), atomically and durably. Raises OSError."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     temporary = path.parent / (path.name + ".tmp")

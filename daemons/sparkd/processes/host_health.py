@@ -13,7 +13,7 @@ from pathlib import Path
 from ..settings import WorkerSettings
 from ..shared.disk_space import FREE_BYTES
 from . import launcher_client
-from .disk.scratch import roots_of
+from .disk.scratch import configured_roots
 from .files import Layout
 
 log = logging.getLogger(__name__)
@@ -40,9 +40,9 @@ class HostHealth:
         self.scratch_problems: list[str] = []  # One message for each unusable scratch directory.
         self.on_change: Callable[[], None] = lambda: None
         self._disks = [(layout.root, FREE_BYTES), (layout.control, OWN_BYTES)]
-        self._scratch = [Path(root) for root in roots_of(settings)]
-        self._java = _java_that_worked(_java(settings), layout.control / "java-seen") if runs_java else ""
-        self._user = os.geteuid() if _is_known(os.geteuid()) else -1
+        self._scratch = [Path(root) for root in configured_roots(settings)]
+        self._java = _record_working_java(_find_java(settings), layout.control / "java-seen") if runs_java else ""
+        self._user = os.geteuid() if _user_exists(os.geteuid()) else -1
         self._launcher, self._probe = settings.launcher, True
         self._pending_check: asyncio.Future[None] | None = None
 
@@ -54,20 +54,20 @@ class HostHealth:
         self._probe |= probe
         before = self._pending_check
         if before is not None:  # A check that is already in progress may have missed the latest change, so run another after it.
-            await _wait(before)
+            await _wait_for_check(before)
         if self._pending_check is None:
-            self._pending_check = asyncio.create_task(self._update())
+            self._pending_check = asyncio.create_task(self._update_health_error())
         if self._pending_check is not before:
-            await _wait(self._pending_check)
+            await _wait_for_check(self._pending_check)
         return self.why
 
-    async def _update(self) -> None:
+    async def _update_health_error(self) -> None:
         """Run the checks in a thread and update `why`.
 
         A check of a hanging file system blocks its thread indefinitely. `check_now` therefore starts only one update at a time.
         """
         try:
-            why = await asyncio.to_thread(self._look)
+            why = await asyncio.to_thread(self._find_health_error)
         finally:
             self._pending_check = None
         if why != self.why:
@@ -81,14 +81,14 @@ class HostHealth:
             await self.check_now(probe=False)
             await asyncio.sleep(CHECK_INTERVAL_S)
 
-    def _look(self) -> str:
-        if self._user >= 0 and not _is_known(self._user):
+    def _find_health_error(self) -> str:
+        if self._user >= 0 and not _user_exists(self._user):
             return f"the worker's user (uid {self._user}) is missing on this host (check with: getent passwd {self._user})"
         if self._java and not os.access(self._java, os.X_OK):
             return f"Java is missing: {self._java} does not exist or is not executable; check JAVA_HOME"
         if self._launcher and (self._probe or not os.access(self._launcher, os.W_OK)):
             self._probe = False
-            if why := launcher_client.problem(self._launcher):
+            if why := launcher_client.probe_launcher(self._launcher):
                 self._probe = True
                 return why
         times = 2 if self.why else 1
@@ -100,7 +100,7 @@ class HostHealth:
         return found[0] if all(found) else ""  # Spark can run as long as one scratch directory is usable.
 
 
-async def _wait(check: asyncio.Future[None]) -> None:
+async def _wait_for_check(check: asyncio.Future[None]) -> None:
     done, _ = await asyncio.wait([check], timeout=CHECK_TIMEOUT_S)
     for each in done:
         each.result()
@@ -131,7 +131,7 @@ def _access_problem(directory: Path) -> str:
     return f"cannot write to the scratch directory {directory}; mount its disk or correct its permissions, and restart the worker"
 
 
-def _is_known(user: int) -> bool:
+def _user_exists(user: int) -> bool:
     try:
         pwd.getpwuid(user)
     except KeyError:
@@ -139,7 +139,7 @@ def _is_known(user: int) -> bool:
     return True
 
 
-def _java_that_worked(java: str, note: Path) -> str:
+def _record_working_java(java: str, note: Path) -> str:
     """Return the java executable that the health check must monitor, or "" if Java never worked on this host.
 
     The path of a working `java` is saved in the file `note`. A Java that was removed is thus still detected after a worker restart.
@@ -154,7 +154,7 @@ def _java_that_worked(java: str, note: Path) -> str:
     return known if java in ("", known) else ""
 
 
-def _java(settings: WorkerSettings) -> str:
+def _find_java(settings: WorkerSettings) -> str:
     """Return the path of the java executable for executors, or "" if JAVA_HOME is unset and java is not on PATH."""
     home = settings.java_home or settings.environment.get("JAVA_HOME") or os.environ.get("JAVA_HOME")
     return str(Path(home) / "bin/java") if home else shutil.which("java") or ""

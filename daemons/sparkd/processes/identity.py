@@ -15,12 +15,12 @@ from pathlib import Path
 from ..settings import WorkerSettings
 from . import shim
 from .files import Layout, Origin, State, WorkDirError, load_state, read_json
-from .orphan_scan import restore_live_shims
+from .orphan_scan import restore_live_shim_files
 
 log = logging.getLogger(__name__)
 
 
-def current(layout: Layout, host: str) -> Origin:
+def current_origin(layout: Layout, host: str) -> Origin:
     """Return the origin of a worker that holds the directory's lock and listens on `host`. Raises OSError."""
     addresses: set[str] = set()
     with contextlib.suppress(OSError, UnicodeError):  # The worker reports the error when it binds its port.
@@ -40,7 +40,7 @@ def _inventory_name(host: str, addresses: set[str]) -> str:
     return ""
 
 
-def is_copy(before: Origin, now: Origin, same_port: bool) -> bool:
+def is_copied_state(before: Origin, now: Origin, same_port: bool) -> bool:
     """Return whether the state that was stored at `before` belongs to another worker."""
     if before.inventory_name and now.inventory_name and before.inventory_name != now.inventory_name:
         return True  # A clone at the original's address may also have the original's host name.
@@ -51,7 +51,7 @@ def is_copy(before: Origin, now: Origin, same_port: bool) -> bool:
     return not now.inventory_name or before.inventory_name != now.inventory_name
 
 
-def own_state(layout: Layout, settings: WorkerSettings, now: Origin) -> State | None:
+def load_state_or_discard_copy(layout: Layout, settings: WorkerSettings, now: Origin) -> State | None:
     """Return the stored state, or discard the state and return None if it is a copy. Raises OSError, WorkDirError."""
     stored = load_state(layout)
     if stored is None or stored.origin is None:  # Stored by 0.3.0 or earlier: a state without an origin.
@@ -59,23 +59,23 @@ def own_state(layout: Layout, settings: WorkerSettings, now: Origin) -> State | 
     # Without a configured port, a copy on the same machine finds the stored port in use by the original.
     rebooted = stored.origin.boot_id != now.boot_id
     same_port = rebooted or (settings.port == stored.port if settings.port else _can_listen(now, stored.port))
-    if not is_copy(stored.origin, now, same_port) or restore_live_shims(layout):
+    if not is_copied_state(stored.origin, now, same_port) or restore_live_shim_files(layout):
         return stored
     if not _can_listen(now, 0):  # The state must survive a DNS outage, and the time until site.yml corrects the address.
         raise WorkDirError(f"the worker cannot listen on {now.host} (SPARK_WORKER_HOST); use a name or an address of this host")
     log.warning("event=copied_state_discarded original=%s why=the worker's name or address has changed", stored.worker_id)
-    attempts = list(layout.runs.glob("*/[de]*"))
-    for path in set(layout.control.iterdir()) - {layout.state, layout.control / "lock", layout.control / "lost+found"}:
+    attempts = list(layout.runs_dir.glob("*/[de]*"))
+    for path in set(layout.control.iterdir()) - {layout.state_file, layout.control / "lock", layout.control / "lost+found"}:
         if path.is_dir() and not path.is_symlink():
             shutil.rmtree(path)
         else:
             path.unlink()
-    layout.make()
+    layout.create_directories()
     # The cleanup removes only job directories that have a control directory. An empty control directory starts no process.
     for attempt in attempts:
         attempt.mkdir(mode=0o700, parents=True, exist_ok=True)
     shim.sync_directory(str(layout.control))
-    layout.state.unlink()  # This file is removed last, so that the next start completes an interrupted removal.
+    layout.state_file.unlink()  # This file is removed last, so that the next start completes an interrupted removal.
     return None
 
 

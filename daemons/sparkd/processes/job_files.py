@@ -42,7 +42,7 @@ _PART = re.compile(r"(.+?)(/[^/=]+=[^/]*)*/(part-[^/]*|_SUCCESS)")
 _END = bytes(2 * tarfile.BLOCKSIZE)
 
 
-def _walk(path: Path, skip: Callable[[Path], object] = lambda _: False) -> Iterator[tuple[Path, os.stat_result]]:
+def _walk_tree(path: Path, skip: Callable[[Path], object] = lambda _: False) -> Iterator[tuple[Path, os.stat_result]]:
     """Yield a path and everything below it in a fixed order, without following links."""
     pending = [path]
     while pending:
@@ -52,12 +52,12 @@ def _walk(path: Path, skip: Callable[[Path], object] = lambda _: False) -> Itera
             pending += sorted((each for each in path.iterdir() if not skip(each)), reverse=True)
 
 
-def state_of(found: os.stat_result) -> list[int]:
+def size_and_mtime(found: os.stat_result) -> list[int]:
     """Return a file's size and modification time, or [] for a directory."""
     return [] if stat.S_ISDIR(found.st_mode) else [found.st_size, found.st_mtime_ns]
 
 
-def changed_after(found: os.stat_result, recorded_ns: int) -> bool:
+def has_changed_since(found: os.stat_result, recorded_ns: int) -> bool:
     """Return whether a file has changed after a time.
 
     `mv` and `cp -p` can replace a file without changing its size and modification time, but no program can restore the change time.
@@ -65,37 +65,39 @@ def changed_after(found: os.stat_result, recorded_ns: int) -> bool:
     return found.st_ctime_ns > recorded_ns
 
 
-def _statuses(directory: Path, root: Path) -> Iterator[tuple[str, os.stat_result]]:
-    for path, found in _walk(root, lambda each: each.name == "__pycache__" or (each.parent == directory and _WORKERS.fullmatch(each.name))):
+def _stat_job_files(directory: Path, root: Path) -> Iterator[tuple[str, os.stat_result]]:
+    for path, found in _walk_tree(
+        root, lambda each: each.name == "__pycache__" or (each.parent == directory and _WORKERS.fullmatch(each.name))
+    ):
         yield str(path.relative_to(root)), found
 
 
-def states(directory: Path, root: Path) -> Iterator[tuple[str, list[int]]]:
+def list_sizes_and_mtimes(directory: Path, root: Path) -> Iterator[tuple[str, list[int]]]:
     """Yield each name below `root` with its state."""
-    for name, found in _statuses(directory, root):
-        yield name, state_of(found)
+    for name, found in _stat_job_files(directory, root):
+        yield name, size_and_mtime(found)
 
 
 def unchanged_files(directory: Path) -> set[str]:
     """Return the names of the staged files that the driver has not changed. Raises OSError."""
-    root, staged = read_staged(directory)
+    root, staged = read_staged_record(directory)
     if not any(staged.values()):
         return set()
     staged_ns = (directory / STAGED).stat().st_mtime_ns
     unchanged = set()
-    for name, found in _statuses(directory, root):
-        if staged.get(name) and state_of(found) == staged[name] and not changed_after(found, staged_ns):
+    for name, found in _stat_job_files(directory, root):
+        if staged.get(name) and size_and_mtime(found) == staged[name] and not has_changed_since(found, staged_ns):
             unchanged.add(name)
     return unchanged
 
 
-def record_staged(directory: Path, root: Path) -> None:
+def record_staged_files(directory: Path, root: Path) -> None:
     """Record the files in the working directory `root`, unless an earlier run of the driver has a record. Raises OSError."""
     if not (directory / STAGED).exists():
-        (directory / STAGED).write_text(json.dumps([str(root.relative_to(directory)), dict(states(directory, root))]))
+        (directory / STAGED).write_text(json.dumps([str(root.relative_to(directory)), dict(list_sizes_and_mtimes(directory, root))]))
 
 
-def read_staged(directory: Path, name: str = "") -> tuple[Path, dict[str, list[int]]]:
+def read_staged_record(directory: Path, name: str = "") -> tuple[Path, dict[str, list[int]]]:
     """Return the working directory and its recorded files. Plain commands have no record.
 
     Stored by 0.3.0 or earlier: the directories of all drivers, without a record.
@@ -107,7 +109,7 @@ def read_staged(directory: Path, name: str = "") -> tuple[Path, dict[str, list[i
     return directory / JOB if root == JOB else directory, files
 
 
-def _condensed(paths: set[Path]) -> Iterator[str]:
+def _condense_paths(paths: set[Path]) -> Iterator[str]:
     """Yield a few paths for each top-level name. They are as deep as possible, because fetching a path replaces all its local files."""
     outermost = sorted(path.parts for path in paths if paths.isdisjoint(path.parents))
     for _, group in itertools.groupby(outermost, lambda parts: parts[0]):
@@ -118,27 +120,27 @@ def _condensed(paths: set[Path]) -> Iterator[str]:
         yield from sorted(map("/".join, found))
 
 
-def all_changes(directory: Path) -> tuple[list[str], list[str]]:
+def list_all_changes(directory: Path) -> tuple[list[str], list[str]]:
     """Return the new paths, and the changed or deleted files. Spark's part files count as their whole data set. Raises OSError."""
-    root, before = read_staged(directory)
+    root, before = read_staged_record(directory)
     unchanged = unchanged_files(directory)
     new = set()
     changed = {name for name, state in before.items() if state and name not in unchanged and not name.endswith(INCOMPLETE)}
-    for name, state in states(directory, root):
+    for name, state in list_sizes_and_mtimes(directory, root):
         if state and name not in unchanged and not name.endswith(INCOMPLETE) and ((part := _PART.fullmatch(name)) or name not in before):
             new.add(Path(part[1] if part else name))
-    return list(_condensed(new)), sorted(name for name in changed if new.isdisjoint(Path(name).parents))
+    return list(_condense_paths(new)), sorted(name for name in changed if new.isdisjoint(Path(name).parents))
 
 
-def changes(directory: Path) -> dict[str, Any]:
-    """Return the start of both lists of `all_changes`. Raises OSError."""
-    listed = all_changes(directory)
+def summarize_changes(directory: Path) -> dict[str, Any]:
+    """Return the start of both lists of `list_all_changes`. Raises OSError."""
+    listed = list_all_changes(directory)
     return {"new": listed[0][:LISTED], "changed": listed[1][:LISTED], "more": max(map(len, listed)) > LISTED}
 
 
-def _members(root: Path, top: Path, digest: hashlib._Hash) -> Iterator[tuple[bytes, Path, int]]:
+def _archive_members(root: Path, top: Path, digest: hashlib._Hash) -> Iterator[tuple[bytes, Path, int]]:
     """Yield the header, source and size of each archive member, and add its state to `digest`. `top` itself is named "."."""
-    for path, found in _walk(top):
+    for path, found in _walk_tree(top):
         member = tarfile.TarInfo(str(path.relative_to(top)))
         if stat.S_ISLNK(found.st_mode) and (real := Path(os.path.realpath(path))).is_relative_to(root) and real.is_file():
             path, found = real, real.lstat()
@@ -153,17 +155,17 @@ def _members(root: Path, top: Path, digest: hashlib._Hash) -> Iterator[tuple[byt
         yield header, path, member.size
 
 
-def _summary(root: Path, top: Path) -> dict[str, Any]:
+def _archive_size_and_version(root: Path, top: Path) -> dict[str, Any]:
     """Return the size and the version of an archive. Raises OSError."""
     digest, total = hashlib.sha256(), len(_END)
-    for header, path, size in _members(root, top, digest):
+    for header, path, size in _archive_members(root, top, digest):
         if size and not os.access(path, os.R_OK):
             raise PermissionError(0, "Permission denied", str(path))
         total += len(header) + size + -size % tarfile.BLOCKSIZE
     return {"size": total, "version": digest.hexdigest()}
 
 
-def _copy(root: Path, path: Path, begin: int, end: int, out: IO[bytes]) -> None:
+def _copy_file_range(root: Path, path: Path, begin: int, end: int, out: IO[bytes]) -> None:
     # A running job can replace the file or a parent with a link or a FIFO.
     with os.fdopen(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
         if not Path(f"/proc/self/fd/{file.fileno()}").readlink().is_relative_to(root):
@@ -177,16 +179,16 @@ def _copy(root: Path, path: Path, begin: int, end: int, out: IO[bytes]) -> None:
 def _write_archive(root: Path, top: Path, skip: int, summary: dict[str, Any], out: IO[bytes]) -> None:
     """Write an archive. Its end is withheld if a file has changed, so that the client cannot mistake it for complete."""
     left = summary["size"] - len(_END)
-    for header, path, size in _members(root, top, hashlib.sha256()):
+    for header, path, size in _archive_members(root, top, hashlib.sha256()):
         padding = bytes(-size % tarfile.BLOCKSIZE)
         if (left := left - len(header) - size - len(padding)) < 0:
             return
         out.write(header[skip:])
         if (skip := max(0, skip - len(header))) < size:
-            _copy(root, path, skip, size, out)
+            _copy_file_range(root, path, skip, size, out)
         out.write(padding[max(0, skip - size) :])
         skip = max(0, skip - size - len(padding))
-    if _summary(root, top) == summary:
+    if _archive_size_and_version(root, top) == summary:
         out.write(_END[skip:])
 
 
@@ -194,7 +196,7 @@ class _CleanupRunning(Exception):
     """The cleanup of a directory did not end within CLEANUP_WAIT_S."""
 
 
-def _lock_shared(record: IO[bytes]) -> None:
+def _acquire_shared_lock(record: IO[bytes]) -> None:
     """Take a shared lock on STAGED. Raises _CleanupRunning, OSError."""
     deadline_s = time.monotonic() + CLEANUP_WAIT_S
     while time.monotonic() < deadline_s:
@@ -206,23 +208,23 @@ def _lock_shared(record: IO[bytes]) -> None:
 
 
 @contextlib.contextmanager
-def _without_cleanup(directory: Path) -> Iterator[None]:
+def _block_cleanup(directory: Path) -> Iterator[None]:
     """Wait until staged_files.py is not deleting files, and delay its start until the end of the block. Raises _CleanupRunning."""
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):
-            _lock_shared(stack.enter_context((directory / STAGED).open("rb")))
+            _acquire_shared_lock(stack.enter_context((directory / STAGED).open("rb")))
         yield
 
 
-def respond(out: IO[bytes], given: str, name: str = "", offset: str = "0") -> None:
+def write_listing_or_archive(out: IO[bytes], given: str, name: str = "", offset: str = "0") -> None:
     """Write the script's output."""
     root = directory = Path(os.path.realpath(given))
     try:
-        root = read_staged(directory, name)[0]
+        root = read_staged_record(directory, name)[0]
         top = Path(os.path.realpath(root / name))
         if top.is_relative_to(root):
-            with _without_cleanup(directory):
-                head = _summary(root, top) if name else changes(directory)
+            with _block_cleanup(directory):
+                head = _archive_size_and_version(root, top) if name else summarize_changes(directory)
         else:
             head = {"status": 422, "error": f"{name} leads out of the job's directory."}
     except _CleanupRunning:
@@ -237,4 +239,4 @@ def respond(out: IO[bytes], given: str, name: str = "", offset: str = "0") -> No
 
 
 if __name__ == "__main__":
-    respond(sys.stdout.buffer, *sys.argv[1:])
+    write_listing_or_archive(sys.stdout.buffer, *sys.argv[1:])

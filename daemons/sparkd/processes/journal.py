@@ -28,8 +28,8 @@ from typing import Any
 
 from ..core import codec
 from ..core.values import Json, ProcessRef, ProcessReport
-from ..util.clock import wall_ms
-from .files import is_at
+from ..util.clock import unix_time_ms
+from .files import is_open_file_at_path
 from .shim import sync_directory
 
 log = logging.getLogger(__name__)
@@ -58,7 +58,7 @@ class Contents:
     acknowledged: int = 0
     intents: dict[ProcessRef, str] = field(default_factory=dict)  # Kill requests for processes whose start is not in the journal yet.
 
-    def apply(self, record: dict[str, Any]) -> None:
+    def apply_record(self, record: dict[str, Any]) -> None:
         """Apply one record. Raises ValueError, KeyError, TypeError."""
         kind = record["k"]
         if kind in ("entry", "known"):
@@ -90,7 +90,7 @@ class Contents:
         else:
             raise ValueError("unknown journal record type")
 
-    def compacted(self) -> list[dict[str, Json]]:
+    def compacted_records(self) -> list[dict[str, Json]]:
         """Return the smallest list of records that reproduces this state."""
         records: list[dict[str, Json]] = [{"k": "next", "seq": self.next_seq}, {"k": "ack", "seq": self.acknowledged}]
         last = {known.report.seq for known in self.known.values()}
@@ -104,13 +104,13 @@ class Contents:
         return records
 
 
-def to_line(record: dict[str, Json]) -> bytes:
+def encode_line(record: dict[str, Json]) -> bytes:
     """Encode a record as a journal line with a checksum."""
     body = json.dumps(record, separators=(",", ":")).encode()
     return b"%08x %s\n" % (zlib.crc32(body), body)
 
 
-def from_line(line: bytes) -> dict[str, Any] | None:
+def decode_line(line: bytes) -> dict[str, Any] | None:
     """Decode a journal line, or return None if it is corrupt."""
     if len(line) < 10 or len(line) > LINE_LIMIT or line[8:9] != b" ":
         return None
@@ -123,16 +123,16 @@ def from_line(line: bytes) -> dict[str, Any] | None:
     return record if isinstance(record, dict) else None
 
 
-def parse(raw: bytes) -> tuple[Contents, int, int]:
+def replay_journal(raw: bytes) -> tuple[Contents, int, int]:
     """Replay a journal file. Return its contents, the offset after the last valid line, and the number of corrupt lines before it."""
     contents, good, bad, pending, position = Contents(), 0, 0, 0, 0
     for line in raw.split(b"\n")[:-1]:
         position += len(line) + 1
-        record = from_line(line)
+        record = decode_line(line)
         try:
             if record is None:
                 raise ValueError("damaged")
-            contents.apply(record)
+            contents.apply_record(record)
         except (KeyError, TypeError, ValueError):
             pending += 1
             continue
@@ -151,11 +151,11 @@ class Journal:
             raw = path.read_bytes()
         except FileNotFoundError:
             raw = b""
-        self.contents, good, bad = parse(raw)
+        self.contents, good, bad = replay_journal(raw)
         #: Descriptions of the repairs made at startup, for the log and the web UI.
         self.problems: list[str] = []
         if bad:
-            backup = path.with_name(f"{path.name}.bad-{wall_ms()}")
+            backup = path.with_name(f"{path.name}.bad-{unix_time_ms()}")
             backup.write_bytes(raw)
             self.problems.append(f"skipped {bad} damaged journal records; the original file was saved as {backup}")
         elif good < len(raw):
@@ -165,7 +165,7 @@ class Journal:
         self._size = good
         self._fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
         if bad:
-            self._rewrite(self.contents.compacted())
+            self._rewrite_file(self.contents.compacted_records())
         else:
             os.ftruncate(self._fd, good)
         sync_directory(str(path.parent))
@@ -177,25 +177,25 @@ class Journal:
         self._thread = ThreadPoolExecutor(1, "journal")  # A dedicated thread keeps slow work from delaying an fsync.
         self._closed = False
 
-    async def entry(self, report: ProcessReport, wait_s: float = 0.0) -> ProcessReport:
+    async def append_report(self, report: ProcessReport, wait_s: float = 0.0) -> ProcessReport:
         """Store a start or an exit, and return the report with its sequence number. Raises OSError, in which case nothing is stored."""
         numbered = dataclasses.replace(report, seq=self._seq)
         self._seq += 1
-        await self._add([{"k": "entry", "r": codec.encode(numbered), "w": wait_s}])
+        await self._append_and_wait([{"k": "entry", "r": codec.encode(numbered), "w": wait_s}])
         return numbered
 
-    async def end(self, ref: ProcessRef, why: str) -> None:
+    async def append_kill_request(self, ref: ProcessRef, why: str) -> None:
         """Store a kill request. Raises OSError."""
-        await self._add([{"k": "end", "ref": codec.encode(ref), "why": why[:1000]}])
+        await self._append_and_wait([{"k": "end", "ref": codec.encode(ref), "why": why[:1000]}])
 
-    def acknowledge(self, seq: int) -> None:
+    def acknowledge_entries(self, seq: int) -> None:
         """Record that the leader has received all entries up to `seq`.
 
         The disk write is deferred. If the worker crashes before the write, it merely sends these entries to the leader again.
         """
         if seq > self.contents.acknowledged:
             record: dict[str, Json] = {"k": "ack", "seq": min(seq, self._seq - 1)}
-            self.contents.apply(record)
+            self.contents.apply_record(record)
             self._acknowledgement = record
             if self._later is None and not self._closed:
                 self._later = asyncio.get_running_loop().call_later(ACKNOWLEDGE_S, self._flush_soon)
@@ -205,19 +205,19 @@ class Journal:
         if self._flusher is None and not self._closed:
             self._flusher = asyncio.create_task(self._flush())
 
-    async def forget(self, refs: Iterable[ProcessRef]) -> None:
+    async def remove_processes(self, refs: Iterable[ProcessRef]) -> None:
         """Remove terminated processes from the journal. Raises OSError."""
-        await self._add([{"k": "forget", "ref": codec.encode(ref)} for ref in refs])
+        await self._append_and_wait([{"k": "forget", "ref": codec.encode(ref)} for ref in refs])
 
     def exists_on_disk(self) -> bool:
         """Return whether the open file is still at the journal's path."""
-        return is_at(self._fd, self.path)
+        return is_open_file_at_path(self._fd, self.path)
 
-    async def renew(self) -> None:
+    async def rewrite_if_missing(self) -> None:
         """Rewrite the file from memory if it is missing. Raises OSError."""
-        await self._add([])
+        await self._append_and_wait([])
 
-    async def renumber(self, above: int) -> None:
+    async def renumber_entries(self, above: int) -> None:
         """Renumber unacknowledged entries to start after `above`. Raises OSError.
 
         `above` is the highest sequence number that the leader has acknowledged. If the journal file was lost, numbering has restarted
@@ -225,23 +225,23 @@ class Journal:
         """
         if self._seq > above:
             return
-        old = self.unacknowledged()
+        old = self.unacknowledged_reports()
         self._seq = above + 1
-        await self._add([{"k": "ack", "seq": above}])
+        await self._append_and_wait([{"k": "ack", "seq": above}])
         for report in old:
             known = self.contents.known.get(report.ref)
-            await self.entry(report, known.wait_s if known else 0.0)
+            await self.append_report(report, known.wait_s if known else 0.0)
 
     @property
-    def size(self) -> int:
+    def size_bytes(self) -> int:
         """Size of the file in bytes."""
         return self._size
 
-    def unacknowledged(self) -> tuple[ProcessReport, ...]:
+    def unacknowledged_reports(self) -> tuple[ProcessReport, ...]:
         """Return the entries that the leader has not acknowledged, oldest first."""
         return tuple(report for _, report in sorted(self.contents.entries.items()))
 
-    async def _add(self, records: list[dict[str, Json]]) -> None:
+    async def _append_and_wait(self, records: list[dict[str, Json]]) -> None:
         if self._closed:
             raise OSError("the journal is closed")
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -258,26 +258,26 @@ class Journal:
                 records = [record for records, _ in batch for record in records]
                 extra, self._acknowledgement = self._acknowledgement, None
                 try:
-                    await loop.run_in_executor(self._thread, self._write, records + ([extra] if extra else []))
+                    await loop.run_in_executor(self._thread, self._write_records, records + ([extra] if extra else []))
                 except Exception as error:  # Every error must reach the callers, or they would wait forever.
                     for _, future in batch:
-                        _fail(future, OSError(error.errno, error.strerror, str(self.path)) if isinstance(error, OSError) else error)
+                        _fail_future(future, OSError(error.errno, error.strerror, str(self.path)) if isinstance(error, OSError) else error)
                     continue
                 for written, future in batch:
                     try:
                         for record in written:
-                            self.contents.apply(record)
+                            self.contents.apply_record(record)
                     except Exception as error:
-                        _fail(future, error)
+                        _fail_future(future, error)
                     if not future.done():
                         future.set_result(None)
-                await self._compact()
+                await self._compact_if_needed()
         finally:
             self._flusher = None
 
-    def _write(self, records: list[dict[str, Json]]) -> None:
+    def _write_records(self, records: list[dict[str, Json]]) -> None:
         """Append records atomically. Raises OSError."""
-        data = b"".join(map(to_line, records))
+        data = b"".join(map(encode_line, records))
         try:
             done = 0
             while done < len(data):
@@ -290,22 +290,22 @@ class Journal:
             raise
         self._size += len(data)
 
-    async def _compact(self) -> None:
+    async def _compact_if_needed(self) -> None:
         present = self.exists_on_disk()
         if self._size < COMPACT_BYTES and present:
             return
-        records = self.contents.compacted()
-        if present and self._size < 4 * sum(len(to_line(record)) for record in records):
+        records = self.contents.compacted_records()
+        if present and self._size < 4 * sum(len(encode_line(record)) for record in records):
             return
         try:
-            await asyncio.get_running_loop().run_in_executor(self._thread, self._rewrite, records)
+            await asyncio.get_running_loop().run_in_executor(self._thread, self._rewrite_file, records)
         except OSError as error:
             log.warning("event=journal_not_compacted file=%s why=%s", self.path, error.strerror)
 
-    def _rewrite(self, records: list[dict[str, Json]]) -> None:
+    def _rewrite_file(self, records: list[dict[str, Json]]) -> None:
         """Replace the file with `records`. Raises OSError, in which case the old file stays in use."""
         temporary = self.path.with_name(self.path.name + ".tmp")
-        data = b"".join(map(to_line, records))
+        data = b"".join(map(encode_line, records))
         fd = os.open(temporary, os.O_RDWR | os.O_CREAT | os.O_TRUNC, 0o600)
         try:
             done = 0
@@ -333,7 +333,7 @@ class Journal:
         os.close(self._fd)
 
 
-def _fail(future: asyncio.Future[None], error: Exception) -> None:
+def _fail_future(future: asyncio.Future[None], error: Exception) -> None:
     if not future.done():
         future.set_exception(error)
         future.exception()  # Mark the error as retrieved, because the caller may have been cancelled.

@@ -14,7 +14,7 @@ signal for all of the command's processes. If the client closes its side, they a
   {pid, cgroup, main_only}  The command started. `pid` is the launcher's, and `cgroup` is the command's, or null without a limit.
                             `main_only` is the byte that sends SIGTERM to the command without its descendants.
   {code}                    The command exited. A negative code is a signal number. Other processes may remain.
-  {cpu_s, oom, peak_mb}     All processes exited. After an OOM kill, `oom` is "limit" or "host", depending on which memory ran out.
+  {cpu_s, oom, peak_mb}     All processes exited. After an OOM kill, `oom_kill_cause` is "limit" or "host", depending on which memory ran out.
 """
 
 # This module avoids pathlib, because importing it would delay every launch.
@@ -53,29 +53,29 @@ class HostError(Exception):
     """An error that would also prevent any other command from starting."""
 
 
-def read(path: str) -> str:
+def read_file(path: str) -> str:
     """Return the contents of a file in /proc or in the cgroup file system."""
     with open(path, encoding="utf-8", errors="replace") as file:
         return file.read()
 
 
-def write(path: str, value: object) -> None:
+def write_file(path: str, value: object) -> None:
     """Write a value to a file."""
     with open(path, "w", encoding="utf-8", errors="surrogateescape") as file:
         file.write(str(value))
 
 
-def counters(path: str) -> dict[str, int]:
+def read_cgroup_counters(path: str) -> dict[str, int]:
     """Return the contents of a cgroup file that has a name and a number on each line."""
-    return {name: int(value) for name, value in map(str.split, read(path).splitlines())}
+    return {name: int(value) for name, value in map(str.split, read_file(path).splitlines())}
 
 
-def usage(cgroup: str) -> tuple[int, float | None]:
+def read_cgroup_usage(cgroup: str) -> tuple[int, float | None]:
     """Return a cgroup's memory in bytes, without the file cache, and its CPU seconds (None on cgroup v1). This needs no privileges."""
-    memory = counters(f"{cgroup}/memory.stat")
+    memory = read_cgroup_counters(f"{cgroup}/memory.stat")
     if "rss" in memory:
         return memory["rss"] + memory["shmem"], None
-    return memory["anon"] + memory["shmem"], counters(f"{cgroup}/cpu.stat")["usage_usec"] / 1e6
+    return memory["anon"] + memory["shmem"], read_cgroup_counters(f"{cgroup}/cpu.stat")["usage_usec"] / 1e6
 
 
 class Limits:
@@ -83,7 +83,7 @@ class Limits:
 
     def __init__(self, memory_mb: int, cores: int) -> None:
         """Create the child cgroup. Raises OSError or KeyError if systemd did not delegate the controllers."""
-        own = dict(line.split(":", 2)[1:] for line in read("/proc/self/cgroup").splitlines())
+        own = dict(line.split(":", 2)[1:] for line in read_file("/proc/self/cgroup").splitlines())
         self.memory_mb, self.v2 = memory_mb, os.path.exists(f"{CGROUPS}/cgroup.controllers")
         self.oom_events: list[int] = []
         if self.v2:
@@ -91,8 +91,8 @@ class Limits:
             self.job = f"{unit}/job"
             self.weight = (f"{unit}/cpu.weight", min(100 * cores, 10000))
             os.mkdir(f"{unit}/launcher")  # A cgroup that passes a controller to its children must have no processes.
-            write(f"{unit}/launcher/cgroup.procs", 0)
-            write(f"{unit}/cgroup.subtree_control", "+memory")
+            write_file(f"{unit}/launcher/cgroup.procs", 0)
+            write_file(f"{unit}/cgroup.subtree_control", "+memory")
             settings = {"max": f"{memory_mb}M", "oom.group": 1}
         else:
             unit = own["name=systemd"]
@@ -101,34 +101,34 @@ class Limits:
             settings = {"limit_in_bytes": f"{memory_mb}M", "swappiness": 0}
         os.mkdir(self.job)
         for name, value in settings.items():
-            write(f"{self.job}/memory.{name}", value)
+            write_file(f"{self.job}/memory.{name}", value)
         if os.path.exists(swap := f"{self.job}/memory.{'swap.max' if self.v2 else 'memsw.limit_in_bytes'}"):
-            write(swap, 0 if self.v2 else f"{memory_mb}M")
+            write_file(swap, 0 if self.v2 else f"{memory_mb}M")
         self.events = f"{self.job}/memory.{'events' if self.v2 else 'oom_control'}"
         if not self.v2:  # cgroup v1 reports that the limit was reached only through an eventfd.
             self.oom_events.append(os.eventfd(0))
-            write(f"{self.job}/cgroup.event_control", f"{self.oom_events[0]} {os.open(self.events, os.O_RDONLY)}")
-        write(*self.weight)
+            write_file(f"{self.job}/cgroup.event_control", f"{self.oom_events[0]} {os.open(self.events, os.O_RDONLY)}")
+        write_file(*self.weight)
 
-    def peak_mb(self) -> int:
+    def peak_memory_mb(self) -> int:
         """Return the peak memory, with the file cache, or 0 if it is unknown. cgroup v2 has this value only since Linux 5.19."""
         peak = f"{self.job}/memory.{'peak' if self.v2 else 'max_usage_in_bytes'}"
-        return round(int(read(peak)) / 2**20) if os.path.exists(peak) else 0
+        return round(int(read_file(peak)) / 2**20) if os.path.exists(peak) else 0
 
-    def oom(self) -> str:
+    def oom_kill_cause(self) -> str:
         """Return "limit" or "host" if the kernel killed a process for lack of memory, and otherwise ""."""
         try:
-            events = counters(self.events)
+            events = read_cgroup_counters(self.events)
         except OSError:  # systemd has withdrawn the controller.
             return ""
         if not events.get("oom_kill"):
             return ""
         # The eventfd of cgroup v1 also reports an OOM of a parent cgroup.
-        notified = select.select(self.oom_events, [], [], 0)[0] and self.peak_mb() >= self.memory_mb
+        notified = select.select(self.oom_events, [], [], 0)[0] and self.peak_memory_mb() >= self.memory_mb
         return "limit" if events.get("oom") or notified else "host"
 
 
-def receive(link: socket.socket, worker: str) -> tuple[dict[str, Any], list[int]]:
+def receive_request(link: socket.socket, worker: str) -> tuple[dict[str, Any], list[int]]:
     """Check the peer, and return its request and the descriptors that came with it."""
     _, uid, _ = struct.unpack("iII", link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     if uid != pwd.getpwnam(worker).pw_uid:
@@ -141,7 +141,7 @@ def receive(link: socket.socket, worker: str) -> tuple[dict[str, Any], list[int]
     return dict(json.loads(data)), fds
 
 
-def job_account(name: str, group: str) -> tuple[pwd.struct_passwd, list[int]]:
+def validate_job_account(name: str, group: str) -> tuple[pwd.struct_passwd, list[int]]:
     """Return an account and its group ids. Raises ValueError if the account may not run commands."""
     try:
         account, required = pwd.getpwnam(name), grp.getgrnam(group).gr_gid
@@ -153,7 +153,7 @@ def job_account(name: str, group: str) -> tuple[pwd.struct_passwd, list[int]]:
     return account, groups
 
 
-def become(account: pwd.struct_passwd, groups: list[int]) -> None:
+def drop_privileges(account: pwd.struct_passwd, groups: list[int]) -> None:
     """Give the private directory to the account, and drop all privileges for good."""
     os.chown(PRIVATE_DIRECTORY, account.pw_uid, account.pw_gid)
     os.setgroups(groups)
@@ -161,7 +161,7 @@ def become(account: pwd.struct_passwd, groups: list[int]) -> None:
     os.setresuid(account.pw_uid, account.pw_uid, account.pw_uid)
 
 
-def execute(request: dict[str, Any], account: pwd.struct_passwd, fds: list[int], umask: int) -> NoReturn:
+def exec_command(request: dict[str, Any], account: pwd.struct_passwd, fds: list[int], umask: int) -> NoReturn:
     """Replace this unprivileged process with the command."""
     os.setsid()
     out, err = fds
@@ -172,7 +172,7 @@ def execute(request: dict[str, Any], account: pwd.struct_passwd, fds: list[int],
         signal.signal(number, signal.SIG_DFL)
     os.umask(0o077)
     for name, text in request["files"].items():
-        write(f"{PRIVATE_DIRECTORY}/{name}", text)
+        write_file(f"{PRIVATE_DIRECTORY}/{name}", text)
     os.umask(umask if request.get("umask") is None else request["umask"])
     os.chdir(request["directory"])
     environment = {"USER": account.pw_name, "LOGNAME": account.pw_name, "HOME": account.pw_dir} | request["environment"]
@@ -186,40 +186,40 @@ def execute(request: dict[str, Any], account: pwd.struct_passwd, fds: list[int],
         raise ValueError(f"cannot run {request['argv'][0]}: {error.strerror}") from None
 
 
-def parent_and_start(pid: int) -> tuple[int, int]:
+def parent_pid_and_start_time(pid: int) -> tuple[int, int]:
     """Return a process's parent and its start time, or (0, 0) if the process is gone."""
     with contextlib.suppress(OSError, IndexError):
-        fields = read(f"/proc/{pid}/stat").rpartition(")")[2].split()
+        fields = read_file(f"/proc/{pid}/stat").rpartition(")")[2].split()
         return int(fields[1]), int(fields[19])
     return 0, 0
 
 
-def signal_all(number: int) -> None:
+def signal_descendants(number: int) -> None:
     """Signal all descendants. The launcher is a subreaper, so they include detached processes."""
     children: dict[int, list[tuple[int, int]]] = {}
     for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
-        parent, start = parent_and_start(pid)
+        parent, start = parent_pid_and_start_time(pid)
         children.setdefault(parent, []).append((pid, start))
     pending = children.pop(os.getpid(), [])
     for pid, start in pending:
         # A job can prolong the scan until another user's process reuses a pid, and the launcher may signal any process.
-        current = parent_and_start(pid)[1]
+        current = parent_pid_and_start_time(pid)[1]
         pending += children.pop(pid, []) if current in (start, 0) else []
         if current == start:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, number)
 
 
-def respond(link: socket.socket, **fields: object) -> None:
+def send_response(link: socket.socket, **fields: object) -> None:
     """Send a response, unless the client is gone."""
     with contextlib.suppress(OSError):
         link.sendall(json.dumps(fields).encode() + b"\n")
 
 
-def supervise(link: socket.socket, pid: int, limits: Limits | None) -> None:
+def supervise_command(link: socket.socket, pid: int, limits: Limits | None) -> None:
     """Reap processes and pass on signals until no process is left, or until KILL_ROUNDS rounds after the client is gone.
 
-    A process that keeps forking can evade `signal_all`. The launcher must then exit, so that systemd kills the unit's cgroup.
+    A process that keeps forking can evade `signal_descendants`. The launcher must then exit, so that systemd kills the unit's cgroup.
     """
     wakeup, wakeup_write = os.pipe2(os.O_NONBLOCK)
     signal.set_wakeup_fd(wakeup_write, warn_on_full_buffer=False)
@@ -229,15 +229,17 @@ def supervise(link: socket.socket, pid: int, limits: Limits | None) -> None:
         try:
             while (exited := os.waitpid(-1, os.WNOHANG))[0]:
                 if exited[0] == pid:
-                    respond(link, code=os.waitstatus_to_exitcode(exited[1]))
+                    send_response(link, code=os.waitstatus_to_exitcode(exited[1]))
                     pid = 0  # Another process can now get this id.
         except ChildProcessError:
             return
         if limits:
             with contextlib.suppress(OSError):  # The job must continue if systemd withdraws the controller.
-                write(*limits.weight)  # `systemctl daemon-reload` resets the weight, which only has an effect on the unit's own cgroup.
-        if link.fileno() not in watched or (limits and limits.oom()):  # cgroup v1 has no memory.oom.group.
-            signal_all(signal.SIGKILL)
+                write_file(
+                    *limits.weight
+                )  # `systemctl daemon-reload` resets the weight, which only has an effect on the unit's own cgroup.
+        if link.fileno() not in watched or (limits and limits.oom_kill_cause()):  # cgroup v1 has no memory.oom.group.
+            signal_descendants(signal.SIGKILL)
         for fd in select.select(watched, [], [], interval_s)[0]:
             data = b""
             with contextlib.suppress(OSError):
@@ -249,15 +251,15 @@ def supervise(link: socket.socket, pid: int, limits: Limits | None) -> None:
                 if pid and MAIN_ONLY in data:
                     os.kill(pid, signal.SIGTERM)
                 for number in filter(SIGNALS.__contains__, data):
-                    signal_all(number)
+                    signal_descendants(number)
 
 
-def launch(link: socket.socket, worker: str, group: str) -> tuple[int, Limits | None] | None:
+def launch_command(link: socket.socket, worker: str, group: str) -> tuple[int, Limits | None] | None:
     """Start the requested command, and return its pid and limits. Return None for a probe."""
-    request, fds = receive(link, worker)
+    request, fds = receive_request(link, worker)
     if not request:
         return None
-    account, groups = job_account(request["account"] or worker, group)
+    account, groups = validate_job_account(request["account"] or worker, group)
     memory_mb, cores = int(request["memory_mb"]), max(1, int(request["cores"]))
     umask = os.umask(0o022)  # The worker must be able to read the cgroup.
     try:
@@ -269,9 +271,9 @@ def launch(link: socket.socket, worker: str, group: str) -> tuple[int, Limits | 
     if (pid := os.fork()) == 0:
         try:
             if limits:
-                write(f"{limits.job}/cgroup.procs", 0)
-            become(account, groups)
-            execute(request, account, fds, umask)
+                write_file(f"{limits.job}/cgroup.procs", 0)
+            drop_privileges(account, groups)
+            exec_command(request, account, fds, umask)
         except BaseException as error:
             os.write(errors_write, str(error).encode(errors="replace")[:900] or b"the command did not start")
         finally:
@@ -288,21 +290,21 @@ def launch(link: socket.socket, worker: str, group: str) -> tuple[int, Limits | 
     return pid, limits
 
 
-def serve(link: socket.socket, worker: str, group: str) -> None:
+def serve_connection(link: socket.socket, worker: str, group: str) -> None:
     """Serve one connection. If the launcher itself fails, systemd kills the unit's remaining processes."""
     try:
-        pid, limits = launch(link, worker, group) or (0, None)
+        pid, limits = launch_command(link, worker, group) or (0, None)
     except (HostError, OSError, ValueError, KeyError, TypeError) as error:
-        respond(link, error=str(error), host=isinstance(error, HostError | OSError))
+        send_response(link, error=str(error), host=isinstance(error, HostError | OSError))
         return
-    respond(link, pid=os.getpid(), cgroup=limits and limits.job, main_only=MAIN_ONLY)
+    send_response(link, pid=os.getpid(), cgroup=limits and limits.job, main_only=MAIN_ONLY)
     if pid:
-        supervise(link, pid, limits)
+        supervise_command(link, pid, limits)
         cpu_s = sum(os.times()[2:4])
         with contextlib.suppress(OSError):
-            cpu_s = (limits and usage(limits.job)[1]) or cpu_s
-        respond(link, cpu_s=cpu_s, oom=limits and limits.oom(), peak_mb=limits and limits.peak_mb())
+            cpu_s = (limits and read_cgroup_usage(limits.job)[1]) or cpu_s
+        send_response(link, cpu_s=cpu_s, oom=limits and limits.oom_kill_cause(), peak_mb=limits and limits.peak_memory_mb())
 
 
 if __name__ == "__main__":
-    serve(socket.socket(fileno=0), *sys.argv[1:])
+    serve_connection(socket.socket(fileno=0), *sys.argv[1:])

@@ -17,7 +17,7 @@ from .shim import CHUNK, LauncherError, LauncherLink
 OUTPUT_BYTES = 8 * 2**20
 
 
-def in_own_thread(function: Callable[..., object], *arguments: object) -> asyncio.Future[object]:
+def run_in_dedicated_thread(function: Callable[..., object], *arguments: object) -> asyncio.Future[object]:
     """Call a function that waits for a job's account. A job can prolong that wait, so it must not use the worker's shared thread pool."""
     thread = ThreadPoolExecutor(1)
     future = asyncio.get_running_loop().run_in_executor(thread, function, *arguments)
@@ -25,7 +25,7 @@ def in_own_thread(function: Callable[..., object], *arguments: object) -> asynci
     return future
 
 
-async def run(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], directory: Path | str) -> tuple[int, bytes]:
+async def run_command(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], directory: Path | str) -> tuple[int, bytes]:
     """Run a command in a unit. Return its exit code, and the last OUTPUT_BYTES of its stdout and stderr. Cancelling kills the unit.
 
     Raises LauncherError, which is an OSError, if the command does not start or its exit status is lost.
@@ -35,7 +35,7 @@ async def run(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], d
     reader, writer = os.pipe()
     os.set_blocking(reader, False)
 
-    def copy() -> bool:
+    def read_output_chunk() -> bool:
         with contextlib.suppress(BlockingIOError):
             if data := os.read(reader, CHUNK):
                 output.extend(data)
@@ -43,22 +43,22 @@ async def run(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], d
                 return True
         return False
 
-    def converse() -> None:
+    def start_and_wait_for_exit() -> None:
         with link.socket, open(writer, "wb"):  # noqa: PTH123 a descriptor
-            link.start(request, [writer, writer])
-            while "code" not in link.state and link.receive():
+            link.request_launch(request, [writer, writer])
+            while "code" not in link.state and link.receive_responses():
                 pass
-            link.kill()
-            while link.receive():
+            link.kill_command()
+            while link.receive_responses():
                 pass
 
-    loop.add_reader(reader, copy)
+    loop.add_reader(reader, read_output_chunk)
     try:
-        await asyncio.shield(in_own_thread(converse))
+        await asyncio.shield(run_in_dedicated_thread(start_and_wait_for_exit))
         for _ in range(OUTPUT_BYTES // CHUNK):
-            copy()
+            read_output_chunk()
     finally:
-        link.kill()
+        link.kill_command()
         loop.remove_reader(reader)
         os.close(reader)
     if "code" not in link.state:
@@ -67,7 +67,7 @@ async def run(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], d
 
 
 @contextlib.asynccontextmanager
-async def output_of(unit: Unit | None, argv: Sequence[str]) -> AsyncIterator[asyncio.StreamReader]:
+async def stream_command_output(unit: Unit | None, argv: Sequence[str]) -> AsyncIterator[asyncio.StreamReader]:
     """Yield the stdout of a command, which runs in a unit or else as a child process. The end of the block kills it. Raises OSError."""
     async with contextlib.AsyncExitStack() as stack:
         (reader, writer), output = os.pipe(), asyncio.StreamReader(2**19)
@@ -76,7 +76,7 @@ async def output_of(unit: Unit | None, argv: Sequence[str]) -> AsyncIterator[asy
             stack.callback((await asyncio.get_running_loop().connect_read_pipe(lambda: protocol, os.fdopen(reader, "rb")))[0].close)
             if unit is None:
                 child = await asyncio.to_thread(subprocess.Popen, argv, stdout=writer, stderr=subprocess.DEVNULL)
-                stack.push_async_callback(in_own_thread, child.wait)
+                stack.push_async_callback(run_in_dedicated_thread, child.wait)
                 stack.callback(child.kill)
             else:
                 discarded = os.open(os.devnull, os.O_WRONLY)
@@ -84,16 +84,16 @@ async def output_of(unit: Unit | None, argv: Sequence[str]) -> AsyncIterator[asy
                 link = LauncherLink(unit.socket)
                 stack.enter_context(link.socket)
                 request = {**dataclasses.asdict(unit), "argv": list(argv), "environment": {}, "directory": "/"}
-                await in_own_thread(link.start, request, [writer, discarded])
+                await run_in_dedicated_thread(link.request_launch, request, [writer, discarded])
         yield output
 
 
-def problem(path: str) -> str:
+def probe_launcher(path: str) -> str:
     """Return why the launcher at the socket `path` is unavailable, or "". This call blocks, and starts a unit."""
     link = LauncherLink(path)
     try:
         with link.socket:
-            link.start({}, [])
+            link.request_launch({}, [])
     except LauncherError as error:
         return str(error)
     return ""

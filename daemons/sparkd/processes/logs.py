@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from .shim import read_anchor
+from .shim import read_log_anchor
 
 NAMES = ("stdout", "stderr")
 LENGTH_LIMIT = 1024 * 1024  # Maximum number of bytes per read.
@@ -44,13 +44,13 @@ def read_log(directory: Path, name: str, keep: int, offset: int | None, length: 
     range, FileNotFoundError if the log does not exist, and OSError.
     """
     with _open_log(directory, name, keep) as (files, _):
-        return _read(files, 0, offset, length)
+        return _read_byte_range(files, 0, offset, length)
 
 
-def read_output(directory: Path, name: str, keep: int, offset: int | None, length: int) -> LogSlice:
+def read_log_at_absolute_offset(directory: Path, name: str, keep: int, offset: int | None, length: int) -> LogSlice:
     """Like `read_log`, but offsets include the bytes that rotation has deleted. If `offset` was deleted, the result begins later."""
     with _open_log(directory, name, keep) as (files, deleted):
-        return _read(files, deleted, offset, length)
+        return _read_byte_range(files, deleted, offset, length)
 
 
 @contextmanager
@@ -61,14 +61,14 @@ def _open_log(directory: Path, name: str, keep: int) -> Iterator[tuple[list[_Fil
     path = str(directory / name)
     for _ in range(OPEN_TRIES):
         with ExitStack() as stack:
-            anchor = read_anchor(path)
+            anchor = read_log_anchor(path)
             found: dict[int, _File] = {}
             # Rotation renames files to higher numbers. In this order, a concurrent rotation can repeat a file but cannot hide one.
             for number in range(max(0, keep) + 1):
-                if file := _open(f"{path}.{number}" if number else path):
+                if file := _open_regular_file(f"{path}.{number}" if number else path):
                     stack.callback(os.close, file.fd)
                     found.setdefault(file.inode, file)
-            if read_anchor(path) != anchor:
+            if read_log_anchor(path) != anchor:
                 continue
             if not found:
                 raise FileNotFoundError(f"the {name} log does not exist")
@@ -79,7 +79,7 @@ def _open_log(directory: Path, name: str, keep: int) -> Iterator[tuple[list[_Fil
     raise OSError(errno.EAGAIN, "it is rotated too frequently")
 
 
-def _read(files: list[_File], start: int, offset: int | None, length: int) -> LogSlice:
+def _read_byte_range(files: list[_File], start: int, offset: int | None, length: int) -> LogSlice:
     """Return a byte range of consecutive files whose first byte has the offset `start`."""
     if length < 0 or (offset is not None and offset < 0):
         raise ValueError("offset and length cannot be negative")
@@ -96,7 +96,7 @@ def _read(files: list[_File], start: int, offset: int | None, length: int) -> Lo
     return LogSlice(bytes(text), begin, begin + len(text), total)
 
 
-def _open(path: str) -> _File | None:
+def _open_regular_file(path: str) -> _File | None:
     """Open a regular file, or return None if it is missing. Symlinks and devices are rejected."""
     try:
         fd = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)

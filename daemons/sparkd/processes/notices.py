@@ -25,19 +25,19 @@ _ELLIPSIS = "..."
 _LINE = re.compile(rb"^(info|warning|final) (.+)\n", re.MULTILINE)
 
 
-def read(directory: Path) -> Notices | None:
+def read_notices(directory: Path) -> Notices | None:
     """Return the notices in a driver's directory, or None if there are none or the file is not a readable regular file."""
     try:
         descriptor = os.open(directory / FILE, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         try:
-            return parse(_read_both_ends(descriptor))
+            return parse_notices(_read_head_and_tail(descriptor))
         finally:
             os.close(descriptor)
     except OSError:
         return None
 
 
-def _read_both_ends(descriptor: int) -> bytes:
+def _read_head_and_tail(descriptor: int) -> bytes:
     """Return a file's content, without the lines in the middle of a large file. Raises OSError."""
     status = os.fstat(descriptor)
     if not stat.S_ISREG(status.st_mode) or status.st_nlink > 1:  # A hard link could lead to a file that only the worker may read.
@@ -49,7 +49,7 @@ def _read_both_ends(descriptor: int) -> bytes:
     return first_lines + b"\n" + last_lines
 
 
-def parse(content: bytes) -> Notices | None:
+def parse_notices(content: bytes) -> Notices | None:
     """Return the first distinct notices, with warnings before information, and the first final notice. None if no line is a notice."""
     lines = sorted(_LINE.findall(content), key=lambda line: line[0] == b"info")
     distinct = list(dict.fromkeys(text for _, text in lines))
@@ -57,13 +57,13 @@ def parse(content: bytes) -> Notices | None:
     kept = distinct[:MAX_TEXTS]
     if final is not None and final not in kept:
         kept.append(final)
-    texts = tuple(filter(None, map(_printable, kept)))
+    texts = tuple(filter(None, map(_sanitize_and_truncate, kept)))
     if not texts:
         return None
-    return Notices(texts, omitted=len(distinct) - len(kept), final=_printable(final) if final else "")
+    return Notices(texts, omitted=len(distinct) - len(kept), final=_sanitize_and_truncate(final) if final else "")
 
 
-def _printable(raw: bytes) -> str:
+def _sanitize_and_truncate(raw: bytes) -> str:
     """Return a text without control characters, and with at most MAX_TEXT_BYTES bytes."""
     text = "".join(filter(str.isprintable, raw[: MAX_TEXT_BYTES + 1].decode(errors="replace"))).strip()
     encoded = text.encode()

@@ -20,28 +20,28 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from pathlib import Path
 
 from ..core import codec
-from ..core.resources import Addresses, share
+from ..core.resources import Addresses, have_common_address
 from ..core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs
 from ..settings import WorkerSettings
-from ..util.clock import wall_ms
+from ..util.clock import unix_time_ms
 from . import restart_policy as ends
 from . import survivors
 from .active_process import ActiveProcess, TerminationRequested
 from .contact import Contact
-from .control_dir import forgotten_layouts
+from .control_dir import archived_layouts
 from .disk import released_shuffles, scratch, shuffle_files, staged_files_sweep, temporary
-from .files import Layout, cannot_write, directory_name, read_json
+from .files import Layout, encode_directory_name, format_write_error, read_json
 from .host_health import HostHealth
 from .journal import Journal, JournaledProcess
-from .launcher_client import in_own_thread
+from .launcher_client import run_in_dedicated_thread
 from .launching import security
 from .launching.fetch_limits import FetchError, TransientFetchError
 from .launching.launch import HostLaunchError, LaunchError, TransientLaunchError
-from .orphan_scan import restore_live_shims
+from .orphan_scan import restore_live_shim_files
 from .prefork import ShimLauncher
-from .prepare import Preparer, about, resources_of, restore, seal_of, write_launch_files
+from .prepare import Preparer, launch_file_hmac, parse_resource_addresses, restore_from_launch_file, web_ui_fields, write_launch_files
 from .restart_policy import RETRY_S
-from .runs import DELETED, DisconnectTimeout, Run, ShimSpec, Unit, forget_secrets, remove_old_runs, run_directories, was_prepared
+from .runs import DELETED, DisconnectTimeout, Run, ShimSpec, Unit, delete_secret_files, remove_old_runs, run_directories, was_prepared
 from .sampling import Sampler
 from .supervise import DISCONNECTED, LONG_RUN_S, NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart
 
@@ -74,11 +74,11 @@ class Pool:
     """
 
     def __init__(self, settings: WorkerSettings, layout: Layout, journal: Journal, on_report: Callable[[ProcessReport], None]) -> None:
-        """Create an empty pool. Call `adopt` before any other method."""
+        """Create an empty pool. Call `adopt_running_processes` before any other method."""
         self.settings, self.layout, self.journal, self.on_report = settings, layout, journal, on_report
-        self.preparer, self._seal = Preparer(settings, layout), seal_of(settings)
-        self.preparer.on_missing_uploads = self._note_missing_uploads
-        self.health = HostHealth(settings, layout, runs_java=bool(self.preparer.homes.lines()))
+        self.preparer, self._seal = Preparer(settings, layout), launch_file_hmac(settings)
+        self.preparer.on_missing_uploads = self._report_missing_uploads
+        self.health = HostHealth(settings, layout, runs_java=bool(self.preparer.homes.minor_versions()))
         self.active: dict[ProcessRef, ActiveProcess] = {}
         self.finished: dict[ProcessRef, ProcessReport] = {}  # oldest first
         self.sampler = Sampler(self.active, layout.control / "usage.json")
@@ -103,9 +103,9 @@ class Pool:
     ) -> None:
         """Start a driver attempt with the assigned resource addresses. If the attempt already exists, report its state instead."""
         report = ProcessReport(
-            ref, "RUNNING", description.cores, description.memory_mb, started_ms=wall_ms(), resources=resources, user=description.owner
+            ref, "RUNNING", description.cores, description.memory_mb, started_ms=unix_time_ms(), resources=resources, user=description.owner
         )
-        await self._launch(
+        await self._launch_unless_known(
             ActiveProcess(report, description, wait_s=description.backoff_s or 0.0, run_as=run_as, heap_mb=description.heap_mb)
         )
 
@@ -121,15 +121,17 @@ class Pool:
         heap_mb: int | None = None,
     ) -> None:
         """Start an executor, or report its state if it already exists. As in Spark, it is LAUNCHING until its process has started."""
-        report = ProcessReport(ref, "LAUNCHING", cores, memory_mb, started_ms=wall_ms(), resources=resources)
+        report = ProcessReport(ref, "LAUNCHING", cores, memory_mb, started_ms=unix_time_ms(), resources=resources)
         self.unfinished_apps.add(ref.owner)
-        await self._launch(ActiveProcess(report, application=application, profile_id=profile_id, run_as=run_as, heap_mb=heap_mb))
+        await self._launch_unless_known(
+            ActiveProcess(report, application=application, profile_id=profile_id, run_as=run_as, heap_mb=heap_mb)
+        )
 
-    async def forget_application(self, app_id: str) -> None:
+    async def clean_up_finished_application(self, app_id: str) -> None:
         """Remove an application's scratch directories as soon as it has no executors on this worker."""
         self.unfinished_apps.discard(app_id)
         try:
-            await asyncio.to_thread(scratch.over, self.layout, app_id)
+            await asyncio.to_thread(scratch.mark_application_finished, self.layout, app_id)
         except OSError as error:
             log.warning("event=not_noted application=%s why=%s", app_id, error.strerror)
         self._finished_apps.add(app_id)
@@ -138,10 +140,10 @@ class Pool:
     async def _remove_scratch_if_unused(self, app_id: str) -> None:
         if app_id in self._finished_apps and not any(ref.owner == app_id for ref in self.active):
             self._finished_apps.discard(app_id)
-            await in_own_thread(scratch.remove, self.layout, app_id, self.settings.launcher)
+            await run_in_dedicated_thread(scratch.remove_app_directories, self.layout, app_id, self.settings.launcher)
 
-    async def _launch(self, process: ActiveProcess) -> None:
-        known = self.current(process.ref)
+    async def _launch_unless_known(self, process: ActiveProcess) -> None:
+        known = self.latest_report(process.ref)
         if known is not None:
             self.on_report(dataclasses.replace(known, seq=0))
             return
@@ -150,16 +152,16 @@ class Pool:
         if early:
             process.end = early
             process.ending.set()
-        self._activate(process, self._begin)
+        self._start_process_task(process, self._record_launch_and_supervise)
 
-    async def end(self, ref: ProcessRef, why: str) -> None:
-        """Call `request_end`, and wait until the kill request is in the journal."""
-        self.request_end(ref, why)
+    async def kill_process(self, ref: ProcessRef, why: str) -> None:
+        """Call `request_kill`, and wait until the kill request is in the journal."""
+        self.request_kill(ref, why)
         process = self.active.get(ref)
         if process is not None and process.recording_kill is not None:
             await asyncio.shield(process.recording_kill)
 
-    def request_end(self, ref: ProcessRef, why: str) -> None:
+    def request_kill(self, ref: ProcessRef, why: str) -> None:
         """Kill a process and report its exit. An unknown process is reported as KILLED, and a later launch of it is ignored.
 
         This does not wait for the disk, because a slow disk must not delay the echoes of heartbeats that follow the request.
@@ -171,11 +173,13 @@ class Pool:
                 self.on_report(dataclasses.replace(finished, seq=0))
                 return
             report = ProcessReport(
-                ref, "KILLED", 0, 0, ended_ms=wall_ms(), message=f"{why} (the process was never started on this worker)", runs=0
+                ref, "KILLED", 0, 0, ended_ms=unix_time_ms(), message=f"{why} (the process was never started on this worker)", runs=0
             )
-            # `_finish` writes the report to the journal, and waits as long as the disk is full. Run it in a separate task, so that later
+            # `_finalize_process` writes the report to the journal, and waits as long as the disk is full. Run it in a separate task, so that later
             # commands from the leader are not blocked.
-            self._activate(ActiveProcess(report, end=why), lambda unknown: self._finish(unknown, report.state, report.message))
+            self._start_process_task(
+                ActiveProcess(report, end=why), lambda unknown: self._finalize_process(unknown, report.state, report.message)
+            )
             return
         if not process.end and process.recording_kill is None:
             process.recording_kill = asyncio.create_task(self._record_kill(process, why), name=f"kill {ref}")
@@ -185,50 +189,50 @@ class Pool:
         if process.report.state not in ACTIVE:  # The process has terminated since the request arrived.
             return
         try:
-            await self.journal.end(ref, why)
+            await self.journal.append_kill_request(ref, why)
         except OSError as error:  # A full disk must not prevent the kill.
-            self._unwritable(error)
+            self._record_disk_error(error)
         except Exception:  # An unexpected journal error must not prevent the kill either.
             log.exception("event=kill_not_recorded process=%s", ref)
         process.end = why
         process.ending.set()
 
-    async def drop(self, refs: tuple[ProcessRef, ...]) -> None:
+    async def kill_unwanted_processes(self, refs: tuple[ProcessRef, ...]) -> None:
         """Kill the processes that the leader listed as unwanted when it accepted this worker's registration. They are not restarted."""
-        await asyncio.gather(*(self.end(ref, "no longer wanted") for ref in refs if ref in self.active))
+        await asyncio.gather(*(self.kill_process(ref, "no longer wanted") for ref in refs if ref in self.active))
 
-    def renew_contact(self, sent_s: float) -> None:
+    def renew_disconnect_timeouts(self, sent_s: float) -> None:
         """Restart the disconnect timeouts, because the leader has echoed the heartbeat that was sent at `sent_s`."""
-        self.contact.renew(sent_s, [ref for ref, process in self.active.items() if process.needs_contact])
+        self.contact.record_heartbeat_echo(sent_s, [ref for ref, process in self.active.items() if process.needs_leader_contact])
 
     # Queries
 
-    def needs_contact(self) -> bool:
+    def needs_leader_contact(self) -> bool:
         """Return whether the leader must echo the worker's heartbeats."""
-        return self.contact.directory is not None and any(process.needs_contact for process in self.active.values())
+        return self.contact.directory is not None and any(process.needs_leader_contact for process in self.active.values())
 
-    def profile_of(self, ref: ProcessRef) -> int:
+    def resource_profile_id(self, ref: ProcessRef) -> int:
         """Return the resource profile id of an active executor, or 0 (the default profile) for any other process."""
         process = self.active.get(ref)
         return process.profile_id if process is not None else 0
 
-    def current(self, ref: ProcessRef) -> ProcessReport | None:
+    def latest_report(self, ref: ProcessRef) -> ProcessReport | None:
         """Return the latest report of a process, or None if the process is unknown."""
         process = self.active.get(ref)
         return process.report if process is not None else self.finished.get(ref)
 
-    def used(self) -> tuple[int, int]:
+    def used_cores_and_memory(self) -> tuple[int, int]:
         """Return the cores and the memory (MiB) in use."""
         reports = [process.report for process in self.active.values()]
         return sum(report.cores for report in reports), sum(report.memory_mb for report in reports)
 
-    def reports(self) -> tuple[ProcessReport, ...]:
+    def registration_reports(self) -> tuple[ProcessReport, ...]:
         """Return the process reports that the worker sends when it registers with a leader.
 
         The active processes come first, followed by the journal entries that no leader has acknowledged, oldest first.
         An executor's journal entry still says LAUNCHING after the executor has started. A RUNNING report is then added at the end.
         """
-        entries = self.journal.unacknowledged()
+        entries = self.journal.unacknowledged_reports()
         named = {entry.ref: entry.state for entry in entries}
         running = [dataclasses.replace(process.report, seq=0) for ref, process in self.active.items() if ref not in named]
         begun = [
@@ -236,13 +240,13 @@ class Pool:
         ]
         return (*running, *entries, *begun)
 
-    def about(self, owner: str) -> Mapping[str, str]:
+    def owner_display_fields(self, owner: str) -> Mapping[str, str]:
         """Return the display fields of the newest process of a driver or application, or an empty mapping if the id is unknown."""
         known = self._display_fields.get(owner)
         if known is None:
             known = {}
             with contextlib.suppress(OSError, ValueError, AttributeError):
-                found = (self.layout.runs / directory_name(owner)).glob("*/about.json")
+                found = (self.layout.runs_dir / encode_directory_name(owner)).glob("*/about.json")
                 newest = max(found, key=lambda path: path.stat().st_mtime)
                 known = {str(key): str(value) for key, value in read_json(newest).items()}
             if any(ref.owner == owner for ref in (*self.active, *self.finished)):  # Requests for unknown ids must not grow the cache.
@@ -253,31 +257,33 @@ class Pool:
         """Return the directory with a process's stdout and stderr. Raises KeyError if the process did not run on this worker."""
         refs = (ProcessRef("driver", owner, number), ProcessRef("executor", owner, number))
 
-        def has_record(layout: Layout) -> bool:
-            return any(layout.attempt(ref).is_dir() for ref in refs)
+        def has_attempt_directory(layout: Layout) -> bool:
+            return any(layout.attempt_control_dir(ref).is_dir() for ref in refs)
 
         # The records of the processes before `sparkd reset-worker` are in a renamed control directory.
-        if has_record(self.layout) or any(map(has_record, forgotten_layouts(self.layout))):
-            return self.layout.process(owner, number)
+        if has_attempt_directory(self.layout) or any(map(has_attempt_directory, archived_layouts(self.layout))):
+            return self.layout.process_work_dir(owner, number)
         raise KeyError(f"{owner}/{number}")
 
     # Worker startup and shutdown
 
-    async def adopt(self) -> None:
+    async def adopt_running_processes(self) -> None:
         """Adopt the processes that the previous worker process left running."""
         living = self._live_at_startup = await self._restore_shim_files()
         for ref, known in list(self.journal.contents.known.items()):
             if known.report.state in ACTIVE:
-                self._adopt(known)
+                self._adopt_process(known)
             else:
                 self.finished[ref] = known.report
-        await self._adopt_unknown(living)
-        self._retain()
-        self._finished_apps = {ref.owner for ref in self.active if ref.kind == "executor" and scratch.is_over(self.layout, ref.owner)}
+        await self._adopt_unjournaled_processes(living)
+        self._trim_process_history()
+        self._finished_apps = {
+            ref.owner for ref in self.active if ref.kind == "executor" and scratch.is_application_finished(self.layout, ref.owner)
+        }
         self.unfinished_apps = await asyncio.to_thread(scratch.unfinished_applications, self.layout)
         if self.preparer.shuffle is not None:
-            await self.preparer.shuffle.resume()
-        self._prefork()
+            await self.preparer.shuffle.adopt_running_service()
+        self._prefork_shim()
 
     async def _restore_shim_files(self) -> frozenset[Path]:
         """Restore the deleted state files of running drivers and executors, and return their directories. Retry after disk errors.
@@ -286,57 +292,63 @@ class Pool:
         """
         while True:
             try:
-                living = await asyncio.to_thread(restore_live_shims, self.layout)
+                living = await asyncio.to_thread(restore_live_shim_files, self.layout)
                 self.problem = ""
                 return living
             except OSError as error:
-                self._unwritable(error)
+                self._record_disk_error(error)
                 await asyncio.sleep(RETRY_S)
 
-    def is_intact(self) -> bool:
+    def are_control_files_intact(self) -> bool:
         """Return whether the control files of all started processes exist."""
         return all(
-            process.run.is_intact() and self._has_launch_file(process) for process in list(self.active.values()) if process.run is not None
+            process.run.is_started_file_intact() and self._has_launch_file(process)
+            for process in list(self.active.values())
+            if process.run is not None
         )
 
     def _has_launch_file(self, process: ActiveProcess) -> bool:
-        return not (process.description or process.application) or (self.layout.attempt(process.ref) / "launch.json").exists()
+        return not (process.description or process.application) or (self.layout.attempt_control_dir(process.ref) / "launch.json").exists()
 
-    async def renew(self) -> None:
+    async def restore_control_files(self) -> None:
         """Recreate the deleted control files of active processes. Raises OSError."""
         await self._restore_shim_files()
         for process in list(self.active.values()):
             what = process.description or process.application
             if what is not None:
-                await asyncio.to_thread(write_launch_files, self.layout.attempt(process.ref), process, about(what), self._seal)
+                await asyncio.to_thread(
+                    write_launch_files, self.layout.attempt_control_dir(process.ref), process, web_ui_fields(what), self._seal
+                )
                 if process.ref not in self.active:  # The process terminated during the write, so remove its secrets again.
-                    forget_secrets(self.layout.attempt(process.ref))
+                    delete_secret_files(self.layout.attempt_control_dir(process.ref))
 
-    async def sweep(self) -> None:
+    async def remove_unused_files(self) -> None:
         """Remove the scratch directories, temporary directories and leftovers that no job needs any more. This can take minutes."""
-        await asyncio.to_thread(scratch.sweep, self.layout, _ActiveOwners(self.active), self.settings.launcher)
-        await asyncio.to_thread(temporary.sweep, self.layout, self.active, self.settings.launcher)
-        await in_own_thread(staged_files_sweep.sweep, self.layout, self._may_sweep, self.settings.launcher)
-        await in_own_thread(staged_files_sweep.sweep_forgotten, self.layout, self.settings.launcher)
+        await asyncio.to_thread(scratch.remove_unused_directories, self.layout, _ActiveOwners(self.active), self.settings.launcher)
+        await asyncio.to_thread(temporary.remove_unused_tmp_dirs, self.layout, self.active, self.settings.launcher)
+        await run_in_dedicated_thread(
+            staged_files_sweep.clean_up_terminated_processes, self.layout, self._can_remove_files, self.settings.launcher
+        )
+        await run_in_dedicated_thread(staged_files_sweep.clean_up_pre_reset_processes, self.layout, self.settings.launcher)
 
-    def _may_sweep(self, ref: ProcessRef) -> bool:
+    def _can_remove_files(self, ref: ProcessRef) -> bool:
         """Return whether a process has terminated, and no task uses its files. The leader may repeat a launch that is not journaled."""
         if ref in self.active or ref in self._cleaning:
             return False
-        return ref in self.finished or not was_prepared(self.layout.attempt(ref))
+        return ref in self.finished or not was_prepared(self.layout.attempt_control_dir(ref))
 
-    def _adopt(self, known: JournaledProcess) -> None:
+    def _adopt_process(self, known: JournaledProcess) -> None:
         process = ActiveProcess(known.report, adopted=True, wait_s=known.wait_s, end=known.end)
-        self._restore(process)
+        self._load_launch_file(process)
         if known.end:
             process.ending.set()
         self.counts["adopted"] += 1
         log.info("event=adopted process=%s run=%d", process.ref, process.report.runs)
-        self._activate(process, self._supervise)
+        self._start_process_task(process, self._supervise_process)
 
-    async def _adopt_unknown(self, living: Collection[Path]) -> None:
+    async def _adopt_unjournaled_processes(self, living: Collection[Path]) -> None:
         """Resume monitoring processes that were started but are missing from the worker's journal, which was damaged or lost."""
-        for attempt in sorted(self.layout.runs.glob("*/[de]*")):
+        for attempt in sorted(self.layout.runs_dir.glob("*/[de]*")):
             if not any(attempt.glob("*/started.json")):
                 continue
             try:
@@ -345,33 +357,33 @@ class Pool:
             except (OSError, ValueError, KeyError, TypeError):
                 if attempt not in living:
                     continue  # The process has terminated, which is why its launch.json was removed.
-                body, ref = {}, self.layout.ref(attempt)
+                body, ref = {}, self.layout.process_ref_from_dir(attempt)
             if ref in self.journal.contents.known:
                 continue
             description = body.get("description") or {}
             cores, memory_mb = int(description.get("cores", 0)), int(description.get("memory_mb", 0))
             runs = max((number for number, _, _ in run_directories(attempt)), default=1)
-            held, user = resources_of(body), str(description.get("owner", ""))
-            report = ProcessReport(ref, "RUNNING", cores, memory_mb, started_ms=wall_ms(), runs=runs, resources=held, user=user)
+            held, user = parse_resource_addresses(body), str(description.get("owner", ""))
+            report = ProcessReport(ref, "RUNNING", cores, memory_mb, started_ms=unix_time_ms(), runs=runs, resources=held, user=user)
             log.warning("event=adopted_without_journal process=%s run=%d", ref, runs)
             with contextlib.suppress(OSError):
-                report = await self.journal.entry(report)
-            self._adopt(JournaledProcess(report))
+                report = await self.journal.append_report(report)
+            self._adopt_process(JournaledProcess(report))
 
     def stop_timeout_s(self) -> float:
         """Return how long `stop` can take: the longest grace period of a driver, and then that of its executors."""
         default_s = self.settings.driver_terminate_timeout_s
-        return max((process.grace_s(default_s) for process in self.active.values()), default=0.0) + default_s + 2 * KILL_GRACE_S
+        return max((process.grace_period_s(default_s) for process in self.active.values()), default=0.0) + default_s + 2 * KILL_GRACE_S
 
-    def move_supervised(self, why: str) -> None:
+    def evict_supervised_drivers(self, why: str) -> None:
         """Start to terminate the supervised drivers, so that the leader relaunches them on other workers."""
         self._for_good = True
         for process in self.active.values():
-            if process.supervise:
+            if process.is_supervised:
                 process.stop = why
                 process.ending.set()
 
-    async def stop(self, why: str, timeout_s: float, for_good: bool = False) -> None:
+    async def stop_all_processes(self, why: str, timeout_s: float, for_good: bool = False) -> None:
         """Terminate all processes for a shutdown or drain, and wait up to `timeout_s` for them to exit.
 
         `for_good` affects processes that have not started yet. If it is true, they are reported to the leader, which schedules them
@@ -380,15 +392,15 @@ class Pool:
         self._for_good = for_good
         drivers = {ref.owner: process for ref, process in self.active.items() if ref.kind == "driver"}
 
-        async def stop(process: ActiveProcess) -> None:
+        async def stop_process(process: ActiveProcess) -> None:
             if process.application is not None and (driver := drivers.get(process.application.driver_id)):
                 with contextlib.suppress(TimeoutError):  # A driver needs its executors to finish its work during its grace period.
-                    await asyncio.wait_for(driver.over.wait(), driver.grace_s(self.settings.driver_terminate_timeout_s))
+                    await asyncio.wait_for(driver.over.wait(), driver.grace_period_s(self.settings.driver_terminate_timeout_s))
             process.stop = why
             process.ending.set()
             await process.over.wait()
 
-        waits = [asyncio.ensure_future(stop(process)) for process in self.active.values()]
+        waits = [asyncio.ensure_future(stop_process(process)) for process in self.active.values()]
         if waits:
             await asyncio.wait(waits, timeout=timeout_s)
             for wait in waits:
@@ -396,7 +408,7 @@ class Pool:
         if self.preparer.shuffle is not None and not for_good:
             await self.preparer.shuffle.stop()
 
-    async def leave(self) -> None:
+    async def detach_from_processes(self) -> None:
         """Stop monitoring all processes and leave them running."""
         tasks = [process.task for process in self.active.values() if process.task is not None]
         tasks += [process.recording_kill for process in self.active.values() if process.recording_kill is not None]
@@ -408,40 +420,44 @@ class Pool:
             if process.run is not None:
                 process.run.close()
         if self.preparer.shuffle is not None:
-            await self.preparer.shuffle.leave()
+            await self.preparer.shuffle.stop_monitoring()
         await asyncio.to_thread(self._launcher.close)
 
-    def _prefork(self) -> None:
-        asyncio.get_running_loop().run_in_executor(None, self._launcher.prepare)
+    def _prefork_shim(self) -> None:
+        asyncio.get_running_loop().run_in_executor(None, self._launcher.ensure_idle_shim)
 
     # Lifecycle of one process
 
-    async def _begin(self, process: ActiveProcess) -> None:
+    async def _record_launch_and_supervise(self, process: ActiveProcess) -> None:
         try:
             what = process.description or process.application
             if what is not None:
-                self._display_fields[process.ref.owner] = about(what)
+                self._display_fields[process.ref.owner] = web_ui_fields(what)
                 await asyncio.to_thread(
-                    write_launch_files, self.layout.attempt(process.ref), process, self._display_fields[process.ref.owner], self._seal
+                    write_launch_files,
+                    self.layout.attempt_control_dir(process.ref),
+                    process,
+                    self._display_fields[process.ref.owner],
+                    self._seal,
                 )
-            process.report = await self.journal.entry(process.report, process.wait_s)
+            process.report = await self.journal.append_report(process.report, process.wait_s)
         except OSError as error:
-            self._unwritable(error)
-            why = f"{cannot_write(error, self.journal.path)}; a process cannot start without a journal entry"
-            await self._finish(process, ends.unstarted(process.ref), why)
+            self._record_disk_error(error)
+            why = f"{format_write_error(error, self.journal.path)}; a process cannot start without a journal entry"
+            await self._finalize_process(process, ends.not_started_state(process.ref), why)
             return
         self.problem = ""
         self.on_report(process.report)
         # The leader may repeat a launch command. If the worker has lost its journal, the process may then already be running.
-        # `_supervise` therefore checks the files on disk before it starts anything.
-        await self._supervise(process)
+        # `_supervise_process` therefore checks the files on disk before it starts anything.
+        await self._supervise_process(process)
 
-    def _activate(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
+    def _start_process_task(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
         """Add a process to `active`, and run `work` for it in a new task. That task removes the process when it has terminated."""
         self.active[process.ref] = process
-        process.task = asyncio.create_task(self._guard(process, work), name=f"process {process.ref}")
+        process.task = asyncio.create_task(self._run_and_abort_on_error(process, work), name=f"process {process.ref}")
 
-    async def _guard(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
+    async def _run_and_abort_on_error(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
         """Run the task of a process. After an unexpected error, kill the process and report it as failed."""
         try:
             await work(process)
@@ -451,148 +467,160 @@ class Pool:
             if process.over.is_set():
                 return
             message = f"internal error: {type(error).__name__}: {error}"
-            if not await self._abort(process):
-                message += f"; the process may still be running, check for it in {self.layout.attempt(process.ref)}/*/started.json"
-                await self._wait_for_survivors(process)
-            await self._finish(process, "KILLED" if process.end else ends.failed(process.ref), message)
+            if not await self._kill_after_error(process):
+                message += (
+                    f"; the process may still be running, check for it in {self.layout.attempt_control_dir(process.ref)}/*/started.json"
+                )
+                await self._kill_survivors_and_wait(process)
+            await self._finalize_process(process, "KILLED" if process.end else ends.permanent_failure_state(process.ref), message)
 
-    async def _abort(self, process: ActiveProcess) -> bool:
+    async def _kill_after_error(self, process: ActiveProcess) -> bool:
         """Kill the current run after an unexpected error. Return False if the run's termination could not be confirmed."""
         for _ in range(ABORT_TRIES):
             try:
                 if process.run is None:
-                    self._attach(process)
+                    self._attach_latest_run(process)
                 if process.run is not None:
-                    process.run.terminate()  # Send the signal before calling `find`, because `find` may raise the same error again.
-                    if await process.run.find() is None:
-                        await self._terminate(process, process.run)
+                    process.run.terminate()  # Send the signal before calling `read_exit_or_attach`, because `read_exit_or_attach` may raise the same error again.
+                    if await process.run.read_exit_or_attach() is None:
+                        await self._terminate_run(process, process.run)
                 return True
             except Exception:
                 log.exception("event=process_abort_failed process=%s", process.ref)
                 await asyncio.sleep(RETRY_S)
         return False
 
-    async def _supervise(self, process: ActiveProcess) -> None:
+    async def _supervise_process(self, process: ActiveProcess) -> None:
         """Run a process, and restart it as needed, until it reaches a final state.
 
         The process may have been started before the worker restarted. In that case it is monitored instead of started again.
         """
         order: ShimSpec | Exit | None = None
-        exit_ = await self._found(process)
+        exit_ = await self._wait_for_existing_run(process)
         try:
             while True:
                 if exit_ is None:
                     order = await self._prepare_run(process, previous=order)
-                    exit_ = order if isinstance(order, Exit) else await self._run(process, order)
-                exit_ = await self._complete_run(process, exit_)
-                next_ = await self._after(process, exit_)
+                    exit_ = order if isinstance(order, Exit) else await self._start_run_and_wait(process, order)
+                exit_ = await self._record_run_exit(process, exit_)
+                next_ = await self._decide_restart(process, exit_)
                 if isinstance(next_, FinalState):
-                    await self._finish_exited(process, next_, exit_)
+                    await self._finalize_exited_process(process, next_, exit_)
                     return
                 await self._wait_for_restart(process, next_, exit_)
                 exit_ = None
         except TerminationRequested:
-            await self._finish_unstarted(process)
+            await self._finalize_unstarted_process(process)
         except (FetchError, LaunchError) as error:
-            await self._finish_unprepared(process, error)
+            await self._finalize_failed_preparation(process, error)
 
     async def _prepare_run(self, process: ActiveProcess, previous: ShimSpec | Exit | None) -> ShimSpec | Exit:
-        """Wait until a run may start, and reuse the previous run's command if possible. Returns and raises as `_prepare` does."""
-        await self._wait_for_conflicts(process)
+        """Wait until a run may start, and reuse the previous run's command if possible. Returns and raises as `_prepare_shim_spec` does."""
+        await self._wait_for_conflicting_processes(process)
         # An adopted process was assigned before this worker restarted. Since then, the leader may have moved it to another
         # worker, for example after a reported launch failure. Wait for contact with a leader to avoid starting it twice.
         if process.adopted:
-            await process.unless_terminated(self.leader_contact.wait())
+            await process.await_unless_terminated(self.leader_contact.wait())
         order = previous
-        if not isinstance(order, ShimSpec) or not await process.unless_terminated(self._reuse(process, order)):
-            order = await self._prepare(process)
+        if not isinstance(order, ShimSpec) or not await process.await_unless_terminated(self._try_reuse_preparation(process, order)):
+            order = await self._prepare_shim_spec(process)
         if isinstance(order, ShimSpec) and process.disconnect_timeout_s is not None:
-            timeout = await process.unless_terminated(self._start_disconnect_timeout(process, process.disconnect_timeout_s))
+            timeout = await process.await_unless_terminated(self._start_disconnect_timeout(process, process.disconnect_timeout_s))
             order = dataclasses.replace(order, disconnect_timeout=timeout)
         return order
 
-    async def _complete_run(self, process: ActiveProcess, exit_: Exit) -> Exit:
+    async def _record_run_exit(self, process: ActiveProcess, exit_: Exit) -> Exit:
         """Wait for a run's remaining processes, and record its stop reason and usage. Return the exit with its explanation."""
         if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
-            await self._wait_for_survivors(process)
+            await self._kill_survivors_and_wait(process)
         if exit_.killed and process.adopted and process.may_be_repeated:
             process.stop = process.stop or "the worker was stopped or drained"  # The previous worker process had the reason.
         if exit_.lost == DISCONNECTED:
             process.stop = process.stop or "the disconnect timeout expired"
-        exit_ = ends.explained(process, exit_)
-        self.sampler.exited(process, exit_.cpu_s, exit_.peak_mb if exit_.oom == "limit" else 0)
+        exit_ = ends.explain_oom_kill(process, exit_)
+        self.sampler.record_exit(process, exit_.cpu_s, exit_.peak_mb if exit_.oom == "limit" else 0)
         return exit_
 
     async def _wait_for_restart(self, process: ActiveProcess, restart: Restart, exit_: Exit) -> None:
         """Report a restart, wait for its delay, and record the next run. Raises TerminationRequested."""
-        self._note_restart(process, restart, exit_)
-        await asyncio.to_thread(remove_old_runs, self.layout.attempt(process.ref))
-        await process.unless_terminated(self._empty_scratch(process.ref))
-        await process.unless_terminated(self._pause(restart.after_s))
-        await process.unless_terminated(self._next_run(process, restart))
+        self._report_restart(process, restart, exit_)
+        await asyncio.to_thread(remove_old_runs, self.layout.attempt_control_dir(process.ref))
+        await process.await_unless_terminated(self._empty_driver_scratch_dirs(process.ref))
+        await process.await_unless_terminated(self._wait_for_backoff_and_leader(restart.after_s))
+        await process.await_unless_terminated(self._record_next_run(process, restart))
 
-    async def _empty_scratch(self, ref: ProcessRef) -> None:
+    async def _empty_driver_scratch_dirs(self, ref: ProcessRef) -> None:
         """Delete the scratch and temporary files of a driver's last run. Its packages stay, because the next run needs them."""
         if ref.kind == "driver":
-            await in_own_thread(scratch.empty, self.layout, ref.owner, self.settings.launcher)
-            await in_own_thread(temporary.renew, self.layout.attempt(ref), self.settings.launcher)
+            await run_in_dedicated_thread(scratch.empty_driver_directories, self.layout, ref.owner, self.settings.launcher)
+            await run_in_dedicated_thread(temporary.empty_tmp_dir, self.layout.attempt_control_dir(ref), self.settings.launcher)
 
-    async def _finish_exited(self, process: ActiveProcess, final: FinalState, exit_: Exit) -> None:
+    async def _finalize_exited_process(self, process: ActiveProcess, final: FinalState, exit_: Exit) -> None:
         process.report = dataclasses.replace(process.report, over_limit=exit_.oom == "limit" or None)
         code = None if process.end or process.stop else exit_.code
-        await self._finish(process, final.state, final.message, code, exit_.ended_ms)
+        await self._finalize_process(process, final.state, final.message, code, exit_.ended_ms)
 
-    async def _finish_unprepared(self, process: ActiveProcess, error: FetchError | LaunchError) -> None:
-        movable = isinstance(error, HostLaunchError) or (isinstance(error, TransientLaunchError) and ends.may_move(process.ref))
-        final = ends.unprepared(process, str(error), movable, await self.health.check_now())
-        await self._finish(process, final.state, final.message)
+    async def _finalize_failed_preparation(self, process: ActiveProcess, error: FetchError | LaunchError) -> None:
+        movable = isinstance(error, HostLaunchError) or (
+            isinstance(error, TransientLaunchError) and ends.can_retry_on_other_worker(process.ref)
+        )
+        final = ends.state_after_failed_preparation(process, str(error), movable, await self.health.check_now())
+        await self._finalize_process(process, final.state, final.message)
 
     async def _start_disconnect_timeout(self, process: ActiveProcess, seconds: float) -> DisconnectTimeout:
         """Wait for a new echo. If the leader has given up the attempt in the meantime, its kill request precedes that echo."""
         if self.contact.directory is None:
             raise HostLaunchError("the worker has no directory in memory for --disconnect-timeout; see its log")
-        contact_s = await self.contact.confirm()
+        contact_s = await self.contact.wait_for_heartbeat_echo()
         if process.recording_kill is not None:
             await asyncio.shield(process.recording_kill)
-        return DisconnectTimeout(seconds, str(self.contact.path(process.ref)), contact_s)
+        return DisconnectTimeout(seconds, str(self.contact.contact_file_path(process.ref)), contact_s)
 
-    async def _reuse(self, process: ActiveProcess, order: ShimSpec) -> bool:
+    async def _try_reuse_preparation(self, process: ActiveProcess, order: ShimSpec) -> bool:
         """Empty the temporary directory for a restart. Return False if the restart needs a new preparation. Raises HostLaunchError."""
-        if await self.preparer.inherited_defaults(process) != process.prepared_defaults:
+        if await self.preparer.read_inherited_defaults(process) != process.prepared_defaults:
             return False
         if order.fetched is not None and not order.fetched.exists():
             return False
-        if not await asyncio.to_thread(scratch.exists, self.layout, process.ref.owner):
+        if not await asyncio.to_thread(scratch.has_all_directories, self.layout, process.ref.owner):
             return False
-        return bool(await in_own_thread(temporary.renew, self.layout.attempt(process.ref), self.settings.launcher))
+        return bool(
+            await run_in_dedicated_thread(temporary.empty_tmp_dir, self.layout.attempt_control_dir(process.ref), self.settings.launcher)
+        )
 
-    async def _prepare(self, process: ActiveProcess) -> ShimSpec | Exit:
+    async def _prepare_shim_spec(self, process: ActiveProcess) -> ShimSpec | Exit:
         """Return a process's command, or the failure if the start is retried. Raises FetchError, LaunchError, TerminationRequested."""
         try:
-            return await process.unless_terminated(self.preparer.order(process))
+            return await process.await_unless_terminated(self.preparer.prepare_shim_spec(process))
         except (FetchError, LaunchError) as error:
             self.counts["fetch_failures" if isinstance(error, FetchError) else "launch_failures"] += 1
-            if isinstance(error, HostLaunchError) or not ends.retries_start(
+            if isinstance(error, HostLaunchError) or not ends.should_retry_start(
                 process, isinstance(error, TransientFetchError | TransientLaunchError)
             ):
                 raise
-            return Exit(error=str(error)[:4000], error_code=TRANSIENT, ended_ms=wall_ms())
+            return Exit(error=str(error)[:4000], error_code=TRANSIENT, ended_ms=unix_time_ms())
         finally:
-            self._note_missing_uploads(process, False)
+            self._report_missing_uploads(process, False)
 
-    def _note_missing_uploads(self, process: ActiveProcess, missing: bool) -> None:
+    def _report_missing_uploads(self, process: ActiveProcess, missing: bool) -> None:
         if missing != bool(process.report.awaits_uploads):
             process.report = dataclasses.replace(process.report, awaits_uploads=missing or None, seq=0)
             self.on_report(process.report)
 
-    async def _wait_for_survivors(self, process: ActiveProcess) -> None:
+    async def _kill_survivors_and_wait(self, process: ActiveProcess) -> None:
         """Wait until no process of a serial or supervised driver remains, because the next run, attempt or driver starts afterwards."""
-        if not (process.description_lost or process.supervise or (process.description and process.description.serial)):
+        if not (
+            process.is_description_lost
+            or process.is_supervised
+            or (process.description and process.description.forbids_overlapping_attempts)
+        ):
             return
-        control, logged = process.run.control if process.run else self.layout.attempt(process.ref), None
+        control, logged = process.run.control if process.run else self.layout.attempt_control_dir(process.ref), None
         while True:
             try:
-                left = await in_own_thread(survivors.kill, control, self.layout.process(process.ref.owner, process.ref.number))
+                left = await run_in_dedicated_thread(
+                    survivors.kill_surviving_processes, control, self.layout.process_work_dir(process.ref.owner, process.ref.number)
+                )
             except OSError as error:
                 left = str(error)
             if not left:
@@ -601,25 +629,25 @@ class Pool:
                 log.warning("event=waiting_for_processes process=%s remaining=%r", process.ref, logged := left)
             await asyncio.sleep(RETRY_S)
 
-    async def _found(self, process: ActiveProcess) -> Exit | None:
+    async def _wait_for_existing_run(self, process: ActiveProcess) -> Exit | None:
         """If the process was started before the worker restarted, wait for it and return its exit. Return None if it never started."""
-        attempt = self.layout.attempt(process.ref)
+        attempt = self.layout.attempt_control_dir(process.ref)
         # A process that was started before the worker restarted may still be running although its files were deleted. Scan /proc to
         # restore the files. A newly launched process does not need this slow scan.
-        if not self._attach(process) and (process.adopted or attempt in self._live_at_startup):
+        if not self._attach_latest_run(process) and (process.adopted or attempt in self._live_at_startup):
             await self._restore_shim_files()
-            self._attach(process)
+            self._attach_latest_run(process)
         if process.run is None:
-            return None if was_prepared(attempt) else Exit(lost=DELETED, ended_ms=wall_ms())
-        exit_ = await process.run.find() or await self._watch(process, process.run)
+            return None if was_prepared(attempt) else Exit(lost=DELETED, ended_ms=unix_time_ms())
+        exit_ = await process.run.read_exit_or_attach() or await self._wait_for_exit_or_terminate(process, process.run)
         if exit_.error_code == NEVER_STARTED:
             log.info("event=never_started process=%s run=%d", process.ref, process.report.runs)
             return None
         return exit_
 
-    def _attach(self, process: ActiveProcess) -> bool:
+    def _attach_latest_run(self, process: ActiveProcess) -> bool:
         """Set `process.run` to the newest run directory. Return False if the current run has no directory."""
-        runs = run_directories(self.layout.attempt(process.ref))
+        runs = run_directories(self.layout.attempt_control_dir(process.ref))
         if not runs or runs[-1][0] < process.report.runs:
             return False
         number, _, control = runs[-1]
@@ -628,9 +656,9 @@ class Pool:
         process.run = Run(control, self.layout)
         return True
 
-    async def _run(self, process: ActiveProcess, order: ShimSpec) -> Exit:
+    async def _start_run_and_wait(self, process: ActiveProcess, order: ShimSpec) -> Exit:
         """Start one run and wait for its exit. A disk error is returned as an Exit with the error code UNWRITABLE."""
-        attempt = self.layout.attempt(process.ref)
+        attempt = self.layout.attempt_control_dir(process.ref)
         tries = [try_number for number, try_number, _ in run_directories(attempt) if number == process.report.runs]
         run = process.run = Run(attempt / f"{process.report.runs}-{max(tries, default=0) + 1}", self.layout)
         log.info("event=start process=%s run=%d", process.ref, process.report.runs)
@@ -638,41 +666,41 @@ class Pool:
         starting = asyncio.ensure_future(run.start(order, self._launcher))
         try:
             failed = await asyncio.shield(starting)
-            self._prefork()
+            self._prefork_shim()
         except OSError as error:
-            return Exit(error=cannot_write(error, run.control), error_code=UNWRITABLE, ended_ms=wall_ms())
+            return Exit(error=format_write_error(error, run.control), error_code=UNWRITABLE, ended_ms=unix_time_ms())
         if failed is not None and failed.error_code == UNWRITABLE:
             # The command could not start because the disk is not writable. Do not call `run.find`, which would wait until it can record
             # the failure on disk. A kill request would be delayed for just as long.
-            return dataclasses.replace(failed, ended_ms=wall_ms())
-        exit_ = await run.find() or await self._watch(process, run)
+            return dataclasses.replace(failed, ended_ms=unix_time_ms())
+        exit_ = await run.read_exit_or_attach() or await self._wait_for_exit_or_terminate(process, run)
         if failed is not None and exit_.error_code == NEVER_STARTED:
             return dataclasses.replace(exit_, error=failed.error, error_code=failed.error_code)
         return exit_
 
-    async def _watch(self, process: ActiveProcess, run: Run) -> Exit:
+    async def _wait_for_exit_or_terminate(self, process: ActiveProcess, run: Run) -> Exit:
         """Wait for a started run to exit, and terminate it if a kill or stop request arrives."""
         if process.report.state == "LAUNCHING":
             process.report = dataclasses.replace(process.report, state="RUNNING", seq=0)
             self.on_report(process.report)
-        ended = asyncio.ensure_future(run.wait())
+        ended = asyncio.ensure_future(run.wait_for_exit())
         requested = asyncio.ensure_future(process.ending.wait())
         try:
             await asyncio.wait((ended, requested), return_when=asyncio.FIRST_COMPLETED)
-            return ended.result() if ended.done() else await self._terminate(process, run, ended)
+            return ended.result() if ended.done() else await self._terminate_run(process, run, ended)
         finally:
             ended.cancel()
             requested.cancel()
 
-    async def _terminate(self, process: ActiveProcess, run: Run, ended: asyncio.Future[Exit] | None = None) -> Exit:
+    async def _terminate_run(self, process: ActiveProcess, run: Run, ended: asyncio.Future[Exit] | None = None) -> Exit:
         """Terminate a running process. If it does not exit in time, kill its parent process (the shim).
 
         `ended` is the caller's `run.wait()` task, if there is one.
         """
-        ended = ended or asyncio.ensure_future(run.wait())
+        ended = ended or asyncio.ensure_future(run.wait_for_exit())
         try:
             run.terminate()
-            await asyncio.wait((ended,), timeout=process.grace_s(self.settings.driver_terminate_timeout_s) + KILL_GRACE_S)
+            await asyncio.wait((ended,), timeout=process.grace_period_s(self.settings.driver_terminate_timeout_s) + KILL_GRACE_S)
             if not ended.done():
                 log.warning("event=shim_does_not_react process=%s action=killed", process.ref)
             # Without pidfd support, `kill` first verifies the pid in /proc, and sends nothing if that read fails. So repeat the call.
@@ -683,7 +711,7 @@ class Pool:
         finally:
             ended.cancel()
 
-    async def _after(self, process: ActiveProcess, exit_: Exit) -> FinalState | Restart:
+    async def _decide_restart(self, process: ActiveProcess, exit_: Exit) -> FinalState | Restart:
         """Decide whether to restart a process that has exited.
 
         A process that fails soon after its start may indicate a host problem, such as a full disk. The host is then checked first,
@@ -694,60 +722,60 @@ class Pool:
         if exit_.lost:
             self.counts["lost"] += 1
             log.warning("event=lost process=%s run=%d why=%s", process.ref, process.report.runs, exit_.lost)
-        return ends.after(process, exit_, self.health.why)
+        return ends.decide_after_exit(process, exit_, self.health.why)
 
-    def _note_restart(self, process: ActiveProcess, next_: Restart, exit_: Exit) -> None:
+    def _report_restart(self, process: ActiveProcess, next_: Restart, exit_: Exit) -> None:
         log.info("event=exit process=%s run=%d how=%r again_in_s=%g", process.ref, process.report.runs, next_.message, next_.after_s)
         message = f"{next_.message}; restarting after {next_.after_s:g} s"
         process.report = dataclasses.replace(process.report, message=message, exit_code=exit_.code, backoff_s=next_.after_s)
         self.on_report(dataclasses.replace(process.report, seq=0))
 
-    async def _pause(self, seconds: float) -> None:
+    async def _wait_for_backoff_and_leader(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
         await self.leader_contact.wait()
 
-    async def _next_run(self, process: ActiveProcess, next_: Restart) -> None:
+    async def _record_next_run(self, process: ActiveProcess, next_: Restart) -> None:
         """Write the journal entry for the next run, waiting if necessary until the disk is writable."""
         runs = process.report.runs + 1
-        report = dataclasses.replace(process.report, runs=runs, started_ms=wall_ms(), exit_code=None, message="", backoff_s=None)
-        process.report = await self._record(report, next_.next_s)
+        report = dataclasses.replace(process.report, runs=runs, started_ms=unix_time_ms(), exit_code=None, message="", backoff_s=None)
+        process.report = await self._journal_and_report(report, next_.next_s)
         process.wait_s = next_.next_s
         self.counts["restarts"] += 1
 
-    async def _wait_for_conflicts(self, process: ActiveProcess) -> None:
+    async def _wait_for_conflicting_processes(self, process: ActiveProcess) -> None:
         """Wait for conflicting processes on this worker to terminate.
 
         These are earlier launches of the same driver, and processes that still hold a GPU or other resource assigned to `process`.
         """
         for other in list(self.active.values()):
             if other.ref.kind == "driver" and other.ref.owner == process.ref.owner and other.ref.number < process.ref.number:
-                await process.unless_terminated(other.over.wait())
-            elif other is not process and other.run is not None and share(other.report.resources, process.report.resources):
+                await process.await_unless_terminated(other.over.wait())
+            elif other is not process and other.run is not None and have_common_address(other.report.resources, process.report.resources):
                 log.warning("event=resource_in_use process=%s by=%s", process.ref, other.ref)
-                await process.unless_terminated(other.over.wait())
+                await process.await_unless_terminated(other.over.wait())
 
-    async def _finish_unstarted(self, process: ActiveProcess) -> None:
+    async def _finalize_unstarted_process(self, process: ActiveProcess) -> None:
         """Handle a kill or stop request for a process that is not running, because it has not started yet or is waiting for a restart."""
         if process.end:
-            await self._finish(process, "KILLED", process.end)
-        elif process.supervise and process.report.message:  # The driver is waiting for a supervised restart.
-            await self._finish(process, "RELAUNCHING", f"{process.stop} ({process.report.message})")
+            await self._finalize_process(process, "KILLED", process.end)
+        elif process.is_supervised and process.report.message:  # The driver is waiting for a supervised restart.
+            await self._finalize_process(process, "RELAUNCHING", f"{process.stop} ({process.report.message})")
         elif self._for_good:
-            await self._finish(process, ends.unstarted(process.ref), process.stop)
+            await self._finalize_process(process, ends.not_started_state(process.ref), process.stop)
         else:  # Record no final state. The worker then starts the process after its own restart.
             process.over.set()
 
-    async def _finish(self, process: ActiveProcess, state: str, message: str, code: int | None = None, ended_ms: int = 0) -> None:
+    async def _finalize_process(self, process: ActiveProcess, state: str, message: str, code: int | None = None, ended_ms: int = 0) -> None:
         sample = self.sampler.usage.get(process.ref)
-        usage = sample.ended() if sample else None
+        usage = sample.without_live_measurements() if sample else None
         report = dataclasses.replace(
-            process.report, state=state, message=message[:4000], exit_code=code, ended_ms=ended_ms or wall_ms(), seq=0, usage=usage
+            process.report, state=state, message=message[:4000], exit_code=code, ended_ms=ended_ms or unix_time_ms(), seq=0, usage=usage
         )
         report = dataclasses.replace(report, backoff_s=None, evicted=(state == "RELAUNCHING" and bool(process.stop)) or None)
         log.info("event=over process=%s state=%s run=%d exit_code=%s why=%r", report.ref, state, report.runs, code, message[:500])
         process.report = report  # A leader that queries the process during the journal write must already see the final state.
         try:
-            process.report = await self._record(report)
+            process.report = await self._journal_and_report(report)
         except Exception:  # The process has terminated, so its cores and memory must be released even without a journal entry.
             log.exception("event=exit_not_recorded process=%s", process.ref)
             self.finished.setdefault(process.ref, report)
@@ -757,36 +785,36 @@ class Pool:
         process.over.set()
         if process.run is not None:
             process.run.close()
-        forget_secrets(self.layout.attempt(process.ref))
-        if process.needs_contact and self.contact.directory is not None:
-            self.contact.forget(process.ref)
+        delete_secret_files(self.layout.attempt_control_dir(process.ref))
+        if process.needs_leader_contact and self.contact.directory is not None:
+            self.contact.remove_contact_file(process.ref)
         try:
-            await self._remove_files(process)
+            await self._remove_process_files(process)
         finally:
             self._cleaning.discard(process.ref)
 
-    async def _remove_files(self, process: ActiveProcess) -> None:
+    async def _remove_process_files(self, process: ActiveProcess) -> None:
         """Remove a terminated process's files, except its logs, its program's files and the files that its application needs."""
-        await in_own_thread(temporary.remove, self.layout.attempt(process.ref), self.settings.launcher)
-        await in_own_thread(staged_files_sweep.reclaim, self.layout, process.ref, self.settings.launcher)
+        await run_in_dedicated_thread(temporary.remove_tmp_dir, self.layout.attempt_control_dir(process.ref), self.settings.launcher)
+        await run_in_dedicated_thread(staged_files_sweep.clean_up_terminated_process, self.layout, process.ref, self.settings.launcher)
         if process.ref.kind == "driver" and process.report.runs:  # A launched driver has scratch directories of its own.
             self._finished_apps.add(process.ref.owner)
         await self._remove_scratch_if_unused(process.ref.owner)
         if process.ref.kind == "executor" and process.run is not None:
-            await self._clean_after(process.ref, process.run_as)
+            await self._clean_up_after_executor(process.ref, process.run_as)
 
-    async def _clean_after(self, ref: ProcessRef, run_as: RunAs | None) -> None:
+    async def _clean_up_after_executor(self, ref: ProcessRef, run_as: RunAs | None) -> None:
         """Remove a terminated executor's files, except those that the shuffle service still serves."""
         shuffle = self.settings.shuffle
         if shuffle is None or not shuffle.clean or (self.settings.separate_users and run_as is None):
             return
-        within = await asyncio.to_thread(scratch.directories, self.layout, ref.owner)
+        within = await asyncio.to_thread(scratch.recorded_directories, self.layout, ref.owner)
         if within:
-            auth, unit = security.with_secret(shuffle.auth, run_as), Unit(self.settings.launcher, run_as.account) if run_as else None
-            served = await shuffle_files.clean_after(shuffle.port, ref.owner, ref.number, within, shuffle.keep_rdds, auth, unit)
-            await asyncio.to_thread(released_shuffles.record, self.layout, ref, served)
+            auth, unit = security.apply_owner_secret(shuffle.auth, run_as), Unit(self.settings.launcher, run_as.account) if run_as else None
+            served = await shuffle_files.clean_up_after_executor(shuffle.port, ref.owner, ref.number, within, shuffle.keep_rdds, auth, unit)
+            await asyncio.to_thread(released_shuffles.record_block_directories, self.layout, ref, served)
 
-    async def _record(self, report: ProcessReport, wait_s: float = 0.0) -> ProcessReport:
+    async def _journal_and_report(self, report: ProcessReport, wait_s: float = 0.0) -> ProcessReport:
         """Write a report to the journal, and then pass it to `on_report`.
 
         A failed write is retried until it succeeds. If the process has terminated, `on_report` is also called after the first failure,
@@ -795,10 +823,10 @@ class Pool:
         reported = False
         while True:
             try:
-                stored = await self.journal.entry(report, wait_s)
+                stored = await self.journal.append_report(report, wait_s)
                 break
             except OSError as error:
-                self._unwritable(error)
+                self._record_disk_error(error)
                 if not reported and report.state not in ACTIVE:
                     reported = True
                     self.on_report(report)
@@ -807,22 +835,22 @@ class Pool:
         if stored.state not in ACTIVE:
             self.finished.pop(stored.ref, None)
             self.finished[stored.ref] = stored
-            self._retain()
+            self._trim_process_history()
         self.on_report(stored)
         return stored
 
-    def _unwritable(self, error: OSError) -> None:
-        problem = f"{cannot_write(error, self.layout.control)}; the worker accepts no new work until the disk is writable"
+    def _record_disk_error(self, error: OSError) -> None:
+        problem = f"{format_write_error(error, self.layout.control)}; the worker accepts no new work until the disk is writable"
         if problem != self.problem:
             self.problem = problem
             log.error("event=disk_problem why=%s", problem)
 
-    def _retain(self) -> None:
+    def _trim_process_history(self) -> None:
         """Limit the history of terminated processes by dropping the oldest.
 
         A process is kept until the leader has acknowledged all its reports.
         """
-        waiting = {entry.ref for entry in self.journal.unacknowledged()}
+        waiting = {entry.ref for entry in self.journal.unacknowledged_reports()}
         for kind, limit in (("driver", self.settings.retained_drivers), ("executor", self.settings.retained_executors)):
             mine = [ref for ref in self.finished if ref.kind == kind]
             if len(mine) <= limit:
@@ -832,12 +860,12 @@ class Pool:
                 del self.finished[ref]
                 self._display_fields.pop(ref.owner, None)
             if gone:
-                task = asyncio.ensure_future(self.journal.forget(gone))
+                task = asyncio.ensure_future(self.journal.remove_processes(gone))
                 task.add_done_callback(lambda done: done.cancelled() or done.exception())
 
-    def _restore(self, process: ActiveProcess) -> None:
+    def _load_launch_file(self, process: ActiveProcess) -> None:
         """Load a process's description from launch.json. If the file is missing or corrupt, the process cannot be restarted."""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            body = read_json(self.layout.attempt(process.ref) / "launch.json")
+            body = read_json(self.layout.attempt_control_dir(process.ref) / "launch.json")
             if not self._seal or ("seal" in body and body["seal"] == self._seal):
-                restore(process, body)
+                restore_from_launch_file(process, body)

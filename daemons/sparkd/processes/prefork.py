@@ -22,23 +22,23 @@ class ShimLauncher:
     """
 
     def __init__(self) -> None:
-        """Create the launcher without an idle shim. `prepare` starts the idle shim."""
+        """Create the launcher without an idle shim. `ensure_idle_shim` starts the idle shim."""
         self._lock = threading.Lock()
         self._waiting: subprocess.Popen[bytes] | None = None
         self._closed = False
 
-    def prepare(self) -> None:
-        """Start an idle shim if there is none. Errors are ignored here, because `start` tries again and reports them."""
+    def ensure_idle_shim(self) -> None:
+        """Start an idle shim if there is none. Errors are ignored here, because `start_shim` tries again and reports them."""
         with self._lock:
             if self._closed or (self._waiting is not None and self._waiting.poll() is None):
                 return
-            self._dismiss()
+            self._stop_idle_shim()
             try:
-                self._waiting = _popen()
+                self._waiting = _spawn_shim()
             except OSError:
                 self._waiting = None
 
-    def start(self, spec: Path) -> str:
+    def start_shim(self, spec: Path) -> str:
         """Pass the path of a spec.json to a shim (launcher process), and return its response: "started" or an error. Raises OSError.
 
         A shim may daemonize and then fail to respond in time. The result is then also "started", and the caller must check the shim's
@@ -47,9 +47,9 @@ class ShimLauncher:
         with self._lock:
             process, self._waiting = self._waiting, None
         if process is not None and process.poll() is not None:
-            _close(process)
+            _close_pipes_and_wait(process)
             process = None
-        with process or _popen() as taken:
+        with process or _spawn_shim() as taken:
             assert taken.stdin is not None and taken.stdout is not None  # noqa: S101 for the type checker
             taken.stdin.write(os.fsencode(spec))
             taken.stdin.close()
@@ -66,15 +66,15 @@ class ShimLauncher:
         """Stop the idle shim."""
         with self._lock:
             self._closed = True
-            self._dismiss()
+            self._stop_idle_shim()
 
-    def _dismiss(self) -> None:
+    def _stop_idle_shim(self) -> None:
         if self._waiting is not None:
-            _close(self._waiting)
+            _close_pipes_and_wait(self._waiting)
             self._waiting = None
 
 
-def _popen() -> subprocess.Popen[bytes]:
+def _spawn_shim() -> subprocess.Popen[bytes]:
     return subprocess.Popen(
         [sys.executable, "-I", "-S", SCRIPT, "-", shim.KNOWN_AS],
         stdin=subprocess.PIPE,
@@ -87,7 +87,7 @@ def _popen() -> subprocess.Popen[bytes]:
     )
 
 
-def _close(process: subprocess.Popen[bytes]) -> None:
+def _close_pipes_and_wait(process: subprocess.Popen[bytes]) -> None:
     for pipe in (process.stdin, process.stdout):
         if pipe is not None:
             pipe.close()

@@ -14,7 +14,7 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from ..config.child_env import for_account, inherited
+from ..config.child_env import environment_for_account, inheritable_variables
 from ..config.files import conf_dir
 from ..config.security_keys import SEPARATE_USERS
 from ..core.resources import Addresses
@@ -27,12 +27,12 @@ from ..settings import WorkerSettings
 from . import job_files, survivors
 from .active_process import ActiveProcess
 from .disk import job_dirs, scratch, staged_files_sweep, temporary, working_files
-from .files import Layout, cannot_write, write_private
-from .launcher_client import in_own_thread
+from .files import Layout, format_write_error, write_private_json
+from .launcher_client import run_in_dedicated_thread
 from .launching import driver, driver_scratch, executor, host_defaults, launch, security, staging
 from .launching.homes import Homes, NoSuchSpark
 from .launching.launch import HostLaunchError
-from .runs import PRIVATE_DIRECTORY, ShimSpec, Unit, write_files
+from .runs import PRIVATE_DIRECTORY, ShimSpec, Unit, write_private_files
 from .shuffle_service import ShuffleService
 
 
@@ -57,9 +57,9 @@ class Preparer:
         self._one_at_a_time = asyncio.Lock()  # Executors of the same application must not create two sets of scratch directories.
         self._closing, self._older_closed = threading.Lock(), False
 
-    async def order(self, process: ActiveProcess) -> ShimSpec:
+    async def prepare_shim_spec(self, process: ActiveProcess) -> ShimSpec:
         """Create the working directory, fetch the resource and return the command to run. Raises launch.LaunchError, FetchError."""
-        settings, logs = self.settings, self.layout.process(process.ref.owner, process.ref.number)
+        settings, logs = self.settings, self.layout.process_work_dir(process.ref.owner, process.ref.number)
         if settings.separate_users != (process.run_as is not None):
             raise HostLaunchError(
                 f"{SEPARATE_USERS} is {str(settings.separate_users).lower()} on this worker, but the launch has "
@@ -67,21 +67,21 @@ class Preparer:
             )
         try:
             if process.adopted and process.ref.kind == "driver":
-                await in_own_thread(staged_files_sweep.discard_preparation, self.layout, process.ref, settings.launcher)
-            directory = await asyncio.to_thread(self._make_directory, process, logs)
+                await run_in_dedicated_thread(staged_files_sweep.delete_unstarted_driver_files, self.layout, process.ref, settings.launcher)
+            directory = await asyncio.to_thread(self._create_process_directories, process, logs)
             if process.description is not None and process.description.outputs:
-                await asyncio.to_thread(working_files.expect_fetch, logs, process.description.outputs)
+                await asyncio.to_thread(working_files.record_unfetched_outputs, logs, process.description.outputs)
             # The defaults are read first, so that the next restart detects a change during this preparation.
-            defaults = await self.inherited_defaults(process)
-            plan, fetched = await self._plan(process, directory)
+            defaults = await self.read_inherited_defaults(process)
+            plan, fetched = await self._prepare_launch(process, directory)
             working = staging.working_directory(process.description, directory)
             if process.application is not None and working == logs and staging.JOB_VARIABLE in plan.environment:
                 working = logs / job_files.JOB  # The project's names must not collide with the logs.
                 await asyncio.to_thread(working.mkdir, exist_ok=True)
             if not settings.launcher:
-                await asyncio.to_thread(write_files, self.layout.attempt(process.ref), plan.files)
+                await asyncio.to_thread(write_private_files, self.layout.attempt_control_dir(process.ref), plan.files)
         except OSError as error:
-            raise Unwritable(cannot_write(error, logs)) from error
+            raise Unwritable(format_write_error(error, logs)) from error
         except NoSuchSpark as error:  # The scheduler ignores the version of some drivers, so another worker may have it.
             raise launch.TransientLaunchError(str(error)) from error
         except (StreamError, MessageError) as error:
@@ -90,8 +90,8 @@ class Preparer:
         rotation = settings.logs_of(process.ref.kind)
         description = process.description
         environment = dict(plan.environment)
-        if process.supervise or (description and description.serial):
-            environment |= survivors.marker(logs)
+        if process.is_supervised or (description and description.forbids_overlapping_attempts):
+            environment |= survivors.attempt_marker_variable(logs)
         return ShimSpec(
             argv=plan.argv,
             environment=environment,
@@ -99,165 +99,183 @@ class Preparer:
             log_max_bytes=rotation.max_bytes,
             log_keep=rotation.keep,
             log_interval_s=rotation.interval_s,
-            terminate_timeout_s=process.grace_s(settings.driver_terminate_timeout_s),
+            terminate_timeout_s=process.grace_period_s(settings.driver_terminate_timeout_s),
             worker_url=plan.worker_url,
             fetched=fetched,
             authenticated=plan.authenticated,
             working_directory=None if working == logs else working,
-            unit=self._unit(process, plan.files) if settings.launcher else None,
+            unit=self._build_launcher_unit(process, plan.files) if settings.launcher else None,
             main_first=description is not None and description.kind == "python",
             results=directory if process.ref.kind == "driver" else None,
         )
 
-    async def inherited_defaults(self, process: ActiveProcess) -> Mapping[str, str] | None:
+    async def read_inherited_defaults(self, process: ActiveProcess) -> Mapping[str, str] | None:
         """Return the current spark-defaults.conf, or None if the process does not inherit it. Raises HostLaunchError, NoSuchSpark."""
         description = process.description
-        if description is None or not description.inherits_defaults:
+        if description is None or not description.inherits_cluster_defaults:
             return None
-        return await asyncio.to_thread(host_defaults.read, self._host_context(self.homes.of(description.spark_line)))
+        return await asyncio.to_thread(
+            host_defaults.read_defaults, self._host_launch_context(self.homes.home_for_version(description.spark_line))
+        )
 
     def conf_directories(self) -> set[Path]:
         """Return the configuration directories from which the drivers of all installed Spark versions inherit."""
-        homes = (self.homes.first, *self.homes.paths())
-        directories = (conf_dir(launch.base_environment(self._host_context(home), {})) for home in homes)
+        homes = (self.homes.first, *self.homes.home_paths())
+        directories = (conf_dir(launch.base_environment(self._host_launch_context(home), {})) for home in homes)
         return {directory for directory in directories if directory is not None}
 
-    def _host_context(self, home: Path | None) -> launch.LaunchContext:
+    def _host_launch_context(self, home: Path | None) -> launch.LaunchContext:
         """Return a launch context that belongs to no process, for finding the configuration of a Spark home."""
-        return self._place(self.layout.control, self.layout.root, home)
+        return self._build_launch_context(self.layout.control, self.layout.root, home)
 
-    def _unit(self, process: ActiveProcess, files: Mapping[str, str]) -> Unit:
+    def _build_launcher_unit(self, process: ActiveProcess, files: Mapping[str, str]) -> Unit:
         account, limit_mb = process.run_as.account if process.run_as else "", process.report.memory_mb if process.heap_mb else 0
         umask = None if process.run_as else self.settings.umask  # A separate user keeps the unit's private umask.
         return Unit(self.settings.launcher, account, process.report.cores, limit_mb, files, umask, self.settings.ulimits)
 
-    def _make_directory(self, process: ActiveProcess, logs: Path) -> Path:
+    def _create_process_directories(self, process: ActiveProcess, logs: Path) -> Path:
         """Create a process's directories, and return the one that the process can write. Raises LaunchError, OSError."""
-        (self.layout.attempt(process.ref) / staged_files_sweep.DONE).unlink(missing_ok=True)
+        (self.layout.attempt_control_dir(process.ref) / staged_files_sweep.DONE).unlink(missing_ok=True)
         if process.run_as is None:
             logs.mkdir(parents=True, exist_ok=True)
             return logs
-        uid = _account(process.run_as).pw_uid
+        uid = _get_passwd_entry(process.run_as).pw_uid
         self.layout.root.mkdir(parents=True, exist_ok=True)
         with self._closing:
             if not self._older_closed:
-                job_dirs.close_older_directories(self.layout)
+                job_dirs.make_old_job_dirs_private(self.layout)
                 self._older_closed = True
-        job_dirs.allow_entering(self.layout.root)
-        job_dirs.share(logs.parent, uid, job_dirs.READ, scratch.reader(self.settings), inherit=False)
-        job_dirs.share(logs, uid, job_dirs.READ)
-        job_dirs.share(logs / job_dirs.WORK, uid, job_dirs.WRITE)
+        job_dirs.allow_traversal(self.layout.root)
+        job_dirs.create_dir_with_acl(logs.parent, uid, job_dirs.READ, scratch.shuffle_service_gid(self.settings), inherit=False)
+        job_dirs.create_dir_with_acl(logs, uid, job_dirs.READ)
+        job_dirs.create_dir_with_acl(logs / job_dirs.WORK, uid, job_dirs.WRITE)
         return logs / job_dirs.WORK
 
-    def _check_resources(self, resources: Addresses) -> None:
+    def _require_assigned_resources(self, resources: Addresses) -> None:
         """Raise HostLaunchError if this worker no longer has an assigned resource address."""
         for name, addresses in resources.items():
             gone = sorted(set(addresses) - set(self.settings.resources.get(name, ())))
             if gone:
                 raise HostLaunchError(f"this worker no longer has {name} {', '.join(gone)}")
 
-    async def _plan(self, process: ActiveProcess, directory: Path) -> tuple[launch.Launch, Path | None]:
+    async def _prepare_launch(self, process: ActiveProcess, directory: Path) -> tuple[launch.Launch, Path | None]:
         """Return a process's command, and a path whose deletion requires a new preparation."""
-        self._check_resources(process.report.resources)
+        self._require_assigned_resources(process.report.resources)
         if process.application is not None:
-            return await self._executor(process, process.application, directory), None
+            return await self._prepare_executor_launch(process, process.application, directory), None
         if process.description is None:
             raise launch.LaunchError("the worker restarted before the process was started, and its launch description was lost")
         description = dataclasses.replace(process.description, memory_mb=process.heap_mb or process.description.memory_mb)
-        place = self._place(self.layout.attempt(process.ref), directory, self.homes.of(description.spark_line))
+        place = self._build_launch_context(
+            self.layout.attempt_control_dir(process.ref), directory, self.homes.home_for_version(description.spark_line)
+        )
         real_directory = await asyncio.to_thread(os.path.realpath, directory)  # A JVM's working directory has no symbolic links either.
         place = dataclasses.replace(place, driver_dir=real_directory, started_ms=process.report.started_ms)
-        if description.inherits_defaults:
-            description = await asyncio.to_thread(host_defaults.add, description, place)
+        if description.inherits_cluster_defaults:
+            description = await asyncio.to_thread(host_defaults.add_to_driver, description, place)
         on_missing = functools.partial(self.on_missing_uploads, process)
         if description.uploads and process.run_as is None:
-            description = await staging.with_uploads(description, directory, self.settings, self.leader, on_missing)
+            description = await staging.download_and_stage_uploads(description, directory, self.settings, self.leader, on_missing)
         command = None
         submitted_command = None
         if description.payload:
-            decoded = await asyncio.to_thread(codec.driver, description.payload, self.lines)
+            decoded = await asyncio.to_thread(codec.decode_driver_description, description.payload, self.rpc_formats_by_version)
             submitted_command = decoded.command
-            command = host_defaults.updated_command(decoded.command, description) if description.inherits_defaults else decoded.command
+            command = (
+                host_defaults.apply_defaults_to_command(decoded.command, description)
+                if description.inherits_cluster_defaults
+                else decoded.command
+            )
             description = dataclasses.replace(description, resource=description.resource or decoded.jar_url, payload=b"")
-        dirs = await self._scratch(process)
+        dirs = await self._ensure_scratch_dirs(process)
         if process.run_as is not None:
-            place = await asyncio.to_thread(self._as_owner, place, process.run_as, dirs)
-        local_dirs = driver_scratch.select(process.description, submitted_command, place, scratch.roots_of(self.settings), dirs)
-        description, command = driver_scratch.with_directories(description, command, local_dirs)
-        place = await self._with_tmp_dir(place, process)
-        auth = security.with_secret(self.settings.spark_auth, process.run_as)
+            place = await asyncio.to_thread(self._owner_launch_context, place, process.run_as, dirs)
+        local_dirs = driver_scratch.select_local_dirs(
+            process.description, submitted_command, place, scratch.configured_roots(self.settings), dirs
+        )
+        description, command = driver_scratch.set_local_dirs_variable(description, command, local_dirs)
+        place = await self._add_tmp_dir_to_context(place, process)
+        auth = security.apply_owner_secret(self.settings.spark_auth, process.run_as)
         is_restart = process.prepared_defaults is not None
         request = driver.Request(process.ref, description, command, place, str(directory), auth, process.report.resources, is_restart)
         if process.run_as is None:
-            return await driver.prepare(request)
+            return await driver.prepare_driver(request)
         uploads = directory.parent / job_dirs.UPLOADS
         try:
-            await staging.download_all(description, uploads, self.settings, self.leader, on_missing)
-            return await driver.prepare_as_owner(request, self._unit(process, {})), directory
+            await staging.download_uploads(description, uploads, self.settings, self.leader, on_missing)
+            return await driver.prepare_as_owner(request, self._build_launcher_unit(process, {})), directory
         finally:
             await asyncio.to_thread(shutil.rmtree, uploads, ignore_errors=True)
 
-    async def _executor(self, process: ActiveProcess, application: ApplicationDescription, directory: Path) -> launch.Launch:
-        place = self._place(self.layout.attempt(process.ref), directory, self.homes.of(application.spark_line))
-        described = await asyncio.to_thread(self._described, application)
-        dirs = await self._scratch(process)
+    async def _prepare_executor_launch(self, process: ActiveProcess, application: ApplicationDescription, directory: Path) -> launch.Launch:
+        place = self._build_launch_context(
+            self.layout.attempt_control_dir(process.ref), directory, self.homes.home_for_version(application.spark_line)
+        )
+        described = await asyncio.to_thread(self._decode_app_description, application)
+        dirs = await self._ensure_scratch_dirs(process)
         if process.run_as is not None:
-            place = await asyncio.to_thread(self._as_owner, place, process.run_as, dirs)
+            place = await asyncio.to_thread(self._owner_launch_context, place, process.run_as, dirs)
         elif self.shuffle is not None and place.spark_home:
-            roots = scratch.roots_of(self.settings) or (str(self.layout.root),)
-            await self.shuffle.ready(place.spark_home, launch.base_environment(place, {}), roots)
-        place, report = await self._with_tmp_dir(place, process), process.report
+            roots = scratch.configured_roots(self.settings) or (str(self.layout.root),)
+            await self.shuffle.ensure_running(place.spark_home, launch.base_environment(place, {}), roots)
+        place, report = await self._add_tmp_dir_to_context(place, process), process.report
         heap_mb = process.heap_mb or report.memory_mb
         what = (process.ref, process.profile_id, report.cores, heap_mb, described.command, place, dirs, report.resources)
-        return await asyncio.to_thread(executor.executor, *what)
+        return await asyncio.to_thread(executor.build_executor_launch, *what)
 
-    async def _with_tmp_dir(self, place: launch.LaunchContext, process: ActiveProcess) -> launch.LaunchContext:
+    async def _add_tmp_dir_to_context(self, place: launch.LaunchContext, process: ActiveProcess) -> launch.LaunchContext:
         """Return a launch context with a new temporary directory. Raises LaunchError."""
-        settings, attempt, run_as = self.settings, self.layout.attempt(process.ref), process.run_as
-        path = await in_own_thread(lambda: temporary.make(attempt, settings, _account(run_as).pw_uid if run_as else None))
+        settings, attempt, run_as = self.settings, self.layout.attempt_control_dir(process.ref), process.run_as
+        path = await run_in_dedicated_thread(
+            lambda: temporary.create_tmp_dir(attempt, settings, _get_passwd_entry(run_as).pw_uid if run_as else None)
+        )
         if not isinstance(path, Path):
             return place
         # Hadoop's S3 client buffers its uploads in LOCAL_DIRS. They can be too large for other disks.
-        buffers = {"LOCAL_DIRS": str(path)} if path.parent in map(Path, scratch.roots_of(settings)) else {}
+        buffers = {"LOCAL_DIRS": str(path)} if path.parent in map(Path, scratch.configured_roots(settings)) else {}
         environment = {**buffers, **place.environment, "TMPDIR": str(path)}
         return dataclasses.replace(place, environment=environment, tmp_dir=str(path), shared_tmp_dir=settings.tmp_dir)
 
-    async def _scratch(self, process: ActiveProcess) -> tuple[str, ...]:
+    async def _ensure_scratch_dirs(self, process: ActiveProcess) -> tuple[str, ...]:
         """Return the scratch directories of a process's application or driver, creating them if necessary."""
 
-        def make() -> tuple[str, ...]:
+        def create_and_share_dirs() -> tuple[str, ...]:
             prefix = scratch.DRIVER_PREFIX if process.ref.kind == "driver" else scratch.PREFIX
-            dirs = scratch.make(self.layout, process.ref.owner, scratch.roots_of(self.settings), prefix)
+            dirs = scratch.ensure_directories(self.layout, process.ref.owner, scratch.configured_roots(self.settings), prefix)
             if process.run_as is not None:
-                scratch.share(self.layout, self.settings, process.ref, dirs, _account(process.run_as).pw_uid, process.run_as.secret)
+                scratch.grant_directory_access(
+                    self.layout, self.settings, process.ref, dirs, _get_passwd_entry(process.run_as).pw_uid, process.run_as.secret
+                )
             return dirs
 
         async with self._one_at_a_time:
-            return await asyncio.to_thread(make)
+            return await asyncio.to_thread(create_and_share_dirs)
 
-    def _as_owner(self, place: launch.LaunchContext, run_as: RunAs, dirs: Sequence[str]) -> launch.LaunchContext:
+    def _owner_launch_context(self, place: launch.LaunchContext, run_as: RunAs, dirs: Sequence[str]) -> launch.LaunchContext:
         """Return a launch context with the owner's secret, account and scratch directories. Raises LaunchError."""
         settings = self.settings
         cluster_secrets = (settings.cluster_secret, *settings.cluster_secrets.accepted)
         secrets = (*(secret.decode(errors="surrogateescape") for secret in cluster_secrets), place.auth_secret)
-        environment = for_account(inherited(place.base) | dict(place.environment), _account(run_as), secrets)
+        environment = environment_for_account(
+            inheritable_variables(place.base) | dict(place.environment), _get_passwd_entry(run_as), secrets
+        )
         own = ",".join(dirs) or place.local_dirs
         return dataclasses.replace(place, base={}, environment=environment, local_dirs=own, auth_secret=run_as.secret, as_owner=True)
 
-    def _described(self, application: ApplicationDescription) -> AppDescription:
+    def _decode_app_description(self, application: ApplicationDescription) -> AppDescription:
         if not application.payload:
             raise launch.LaunchError("the application has no Spark application description, so there is no executor command to run")
-        return codec.application(application.payload, self.lines)
+        return codec.decode_app_description(application.payload, self.rpc_formats_by_version)
 
     @functools.cached_property
-    def lines(self) -> SparkVersions:
+    def rpc_formats_by_version(self) -> SparkVersions:
         """The serialization formats of Spark's RPC messages, for each Spark minor version that this worker can decode.
 
         A format that has to be computed from Spark's jars is cached on disk.
         """
-        return SparkVersions(self.homes.paths(), self.layout.control / "lines")
+        return SparkVersions(self.homes.home_paths(), self.layout.control / "lines")
 
-    def _place(self, attempt: Path, directory: Path, home: Path | None) -> launch.LaunchContext:
+    def _build_launch_context(self, attempt: Path, directory: Path, home: Path | None) -> launch.LaunchContext:
         settings = self.settings
         zips = sorted(home.glob("python/lib/py4j-*-src.zip")) if home is not None else []
         masters = ",".join(f"{host}:{port}" for host, port in self.masters)
@@ -278,7 +296,7 @@ class Preparer:
         )
 
 
-def _account(run_as: RunAs) -> pwd.struct_passwd:
+def _get_passwd_entry(run_as: RunAs) -> pwd.struct_passwd:
     try:
         return pwd.getpwnam(run_as.account)
     except KeyError:  # After a HostLaunchError, the process would move forever if all workers lack the account.
@@ -287,12 +305,12 @@ def _account(run_as: RunAs) -> pwd.struct_passwd:
         ) from None
 
 
-def about(what: DriverDescription | ApplicationDescription) -> Mapping[str, str]:
+def web_ui_fields(what: DriverDescription | ApplicationDescription) -> Mapping[str, str]:
     """Return the fields that the web UI displays for a driver or application."""
-    return launch.display_fields(what) if isinstance(what, DriverDescription) else executor.display_fields(what)
+    return launch.web_ui_fields(what) if isinstance(what, DriverDescription) else executor.web_ui_fields(what)
 
 
-def seal_of(settings: WorkerSettings) -> str:
+def launch_file_hmac(settings: WorkerSettings) -> str:
     """Return the value that marks a launch.json as written with separate users, or "". Earlier jobs could forge that file's account."""
     auth = settings.spark_auth if settings.separate_users else None  # No job has ever had this secret.
     return hmac.digest(auth.secret.encode(), b"launch.json", "sha256").hex() if auth else ""
@@ -300,11 +318,11 @@ def seal_of(settings: WorkerSettings) -> str:
 
 def write_launch_files(attempt: Path, process: ActiveProcess, display_fields: Mapping[str, str], seal: str = "") -> None:
     """Write launch.json durably, and about.json, which only the web UI uses. Raises OSError."""
-    write_private(attempt / "launch.json", stored(process) | ({"seal": seal} if seal else {}))
+    write_private_json(attempt / "launch.json", encode_launch_file(process) | ({"seal": seal} if seal else {}))
     (attempt / "about.json").write_text(json.dumps(display_fields))
 
 
-def stored(process: ActiveProcess) -> Json:
+def encode_launch_file(process: ActiveProcess) -> Json:
     """Return the contents of launch.json, which is everything that a worker needs to start the process."""
     from ..core import codec as records
 
@@ -322,13 +340,13 @@ def stored(process: ActiveProcess) -> Json:
     return body
 
 
-def resources_of(body: Json) -> Addresses:
+def parse_resource_addresses(body: Json) -> Addresses:
     """Return the custom resource addresses in the contents of launch.json."""
     found = body.get("resources") or {}
     return {str(name): tuple(map(str, addresses)) for name, addresses in found.items()}
 
 
-def restore(process: ActiveProcess, body: Json) -> None:
+def restore_from_launch_file(process: ActiveProcess, body: Json) -> None:
     """Set a process's description from the contents of launch.json. Raises ValueError, KeyError or TypeError if they are corrupt."""
     from ..core import codec as records
 

@@ -1,4 +1,4 @@
-"""Measure the memory and CPU time of process trees through /proc, without privileges. `ProcessTrees.measure` is the only entry point.
+"""Measure the memory and CPU time of process trees through /proc, without privileges. `ProcessTrees.measure_trees` is the only entry point.
 
 A tree consists of a shim's descendants, whatever their process group or session. Orphans stay in the tree, because the shim is a subreaper.
 
@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ..core.entities import UNLIMITED
-from ..core.memory_limits import parse_mb
+from ..core.memory_limits import parse_memory_mb
 
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
@@ -63,14 +63,14 @@ class ProcessTrees:
         self._trees: dict[int, _Tree] = {}
         self._scan_credit_s = 0.0
 
-    def measure(self, shims: Collection[int]) -> dict[int, Reading]:
+    def measure_trees(self, shims: Collection[int]) -> dict[int, Reading]:
         """Return the reading of each shim's tree, by the shim's pid. This call blocks."""
         self._trees = {pid: self._trees.get(pid) or _Tree() for pid in shims}
-        self._scan_forks()
-        children = self._children() if shims else {}
-        return {pid: _measure(pid, tree, children) for pid, tree in self._trees.items()}
+        self._count_shared_fork_pages()
+        children = self._children_by_parent() if shims else {}
+        return {pid: _measure_tree(pid, tree, children) for pid, tree in self._trees.items()}
 
-    def _children(self) -> dict[int, list[int]]:
+    def _children_by_parent(self) -> dict[int, list[int]]:
         """Return the children of all processes. Only new and orphaned processes are read, because a host can have thousands."""
         with os.scandir("/proc") as entries:
             inodes = {int(entry.name): entry.inode() for entry in entries if entry.name.isdigit()}
@@ -78,13 +78,13 @@ class ProcessTrees:
         children: dict[int, list[int]] = {}
         for key in inodes.items():
             try:
-                parent = self._parents[key] = known[key] if known.get(key) in inodes else int(_stat(key[0])[1])
+                parent = self._parents[key] = known[key] if known.get(key) in inodes else int(_read_stat_fields(key[0])[1])
             except (OSError, IndexError):
                 continue
             children.setdefault(parent, []).append(key[0])
         return children
 
-    def _scan_forks(self) -> None:
+    def _count_shared_fork_pages(self) -> None:
         """Count the shared pages of the forks with the oldest counts.
 
         Only forks from the previous measurement are scanned. A child of vfork, whose pages all appear private, has called exec by now.
@@ -96,12 +96,12 @@ class ProcessTrees:
                 return
             began_s, fork.scanned_s = time.thread_time(), time.monotonic()
             with contextlib.suppress(OSError, KeyError):
-                kib = dict(re.findall(rb"\n(Anonymous|Private_Dirty): +(\d+)", _read(fork.pid, "smaps_rollup")))
+                kib = dict(re.findall(rb"\n(Anonymous|Private_Dirty): +(\d+)", _read_proc_file(fork.pid, "smaps_rollup")))
                 fork.shared_bytes = max(0, int(kib[b"Anonymous"]) - int(kib[b"Private_Dirty"])) * 1024
             self._scan_credit_s -= time.thread_time() - began_s
 
 
-def _measure(shim: int, tree: _Tree, children: dict[int, list[int]]) -> Reading:
+def _measure_tree(shim: int, tree: _Tree, children: dict[int, list[int]]) -> Reading:
     earlier, tree.processes = tree.processes, {}
     memory_bytes = reaped_ticks = 0
     # Parents are read first. A child that exits between the two reads would otherwise count twice.
@@ -109,14 +109,14 @@ def _measure(shim: int, tree: _Tree, children: dict[int, list[int]]) -> Reading:
     for pid, parent_bytes in pending:
         size = 0
         with contextlib.suppress(OSError, IndexError):
-            stat = _stat(pid)
+            stat = _read_stat_fields(pid)
             if pid != shim:
-                pages = _read(pid, "statm").split()
+                pages = _read_proc_file(pid, "statm").split()
                 size = (int(pages[1]) - int(pages[2])) * PAGE_BYTES
                 process = tree.processes[pid, stat[19]] = earlier.pop((pid, stat[19]), _Process(pid))
                 process.ticks = int(stat[11]) + int(stat[12])
                 if process.heap_mb is None and int(stat[17]) > 1:  # A JVM has threads, unlike the script that it replaces.
-                    process.heap_mb = _heap_mb(pid)
+                    process.heap_mb = _read_jvm_heap_mb(pid)
                 if not int(stat[6]) & PF_FORKNOEXEC:
                     process.shared_bytes = None
                 elif process.shared_bytes is None:
@@ -131,19 +131,19 @@ def _measure(shim: int, tree: _Tree, children: dict[int, list[int]]) -> Reading:
     return Reading(memory_bytes, ticks / TICKS_PER_S, heap_mb)
 
 
-def _heap_mb(pid: int) -> int:
+def _read_jvm_heap_mb(pid: int) -> int:
     """Return the heap size of a JVM that spark-submit has started, or 0 for any other process. Raises OSError."""
-    options, main_class, _ = _read(pid, "cmdline", COMMAND_BYTES).partition(b"\0org.apache.spark.deploy.SparkSubmit\0")
+    options, main_class, _ = _read_proc_file(pid, "cmdline", COMMAND_BYTES).partition(b"\0org.apache.spark.deploy.SparkSubmit\0")
     sizes = re.findall(rb"\0-Xmx(\w+)", options)
-    return min(parse_mb(sizes[-1].decode(), "b"), UNLIMITED) if main_class and sizes else 0
+    return min(parse_memory_mb(sizes[-1].decode(), "b"), UNLIMITED) if main_class and sizes else 0
 
 
-def _stat(pid: int) -> list[bytes]:
+def _read_stat_fields(pid: int) -> list[bytes]:
     """Return the fields of /proc/PID/stat, starting with field 3. Raises OSError."""
-    return _read(pid, "stat").rpartition(b")")[2].split(None, 20)
+    return _read_proc_file(pid, "stat").rpartition(b")")[2].split(None, 20)
 
 
-def _read(pid: int, name: str, limit: int = 4096) -> bytes:
+def _read_proc_file(pid: int, name: str, limit: int = 4096) -> bytes:
     fd = os.open(f"/proc/{pid}/{name}", os.O_RDONLY)  # A file object would double the cost of a measurement.
     try:
         return os.read(fd, limit)

@@ -8,18 +8,18 @@ import signal
 from ..core.diagnosis import HOST_OOM
 from ..core.values import ProcessRef
 from .active_process import ActiveProcess
-from .supervise import NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart, decide, describe_exit, restart
+from .supervise import NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart, decide_restart, describe_exit, restart_with_backoff
 
 RETRY_S = 1.0  # Delay before a failed disk write is retried.
 PREPARATION_ATTEMPTS = 3  # The attempts are limited, because a driver's owner can fake a TransientLaunchError.
 
 
-def failed(ref: ProcessRef) -> str:
+def permanent_failure_state(ref: ProcessRef) -> str:
     """Return the state of a process that cannot be started on any worker."""
     return "ERROR" if ref.kind == "driver" else "FAILED"
 
 
-def unstarted(ref: ProcessRef) -> str:
+def not_started_state(ref: ProcessRef) -> str:
     """Return the state to report for a process that did not start here but could start on another worker.
 
     With this state, the leader requeues a driver, and does not count an executor as failed.
@@ -27,28 +27,28 @@ def unstarted(ref: ProcessRef) -> str:
     return "SUBMITTED" if ref.kind == "driver" else "LOST"
 
 
-def may_move(ref: ProcessRef) -> bool:
+def can_retry_on_other_worker(ref: ProcessRef) -> bool:
     """Return whether a driver gets another attempt after a TransientLaunchError."""
     return ref.kind == "driver" and ref.number < PREPARATION_ATTEMPTS
 
 
-def unprepared(process: ActiveProcess, why: str, movable: bool, health_error: str) -> FinalState:
+def state_after_failed_preparation(process: ActiveProcess, why: str, movable: bool, health_error: str) -> FinalState:
     """Return the state to report for a process whose directories, downloads or command line could not be prepared.
 
     `movable` is true if the failure is specific to this worker. `health_error` describes a problem of this host, or is "".
     """
     if health_error:
-        return FinalState(_elsewhere(process), f"{health_error}; {why}")
-    elsewhere = movable or process.description_lost
-    return FinalState(unstarted(process.ref) if elsewhere else failed(process.ref), why)
+        return FinalState(_state_for_unhealthy_host(process), f"{health_error}; {why}")
+    elsewhere = movable or process.is_description_lost
+    return FinalState(not_started_state(process.ref) if elsewhere else permanent_failure_state(process.ref), why)
 
 
-def retries_start(process: ActiveProcess, transient: bool = False) -> bool:
+def should_retry_start(process: ActiveProcess, transient: bool = False) -> bool:
     """Return whether a failed start is retried. A lasting error at a driver's very first start is probably a mistake in the submission."""
-    return process.supervise and not process.end and (transient or process.ref.number > 1 or process.report.runs > 1)
+    return process.is_supervised and not process.end and (transient or process.ref.number > 1 or process.report.runs > 1)
 
 
-def explained(process: ActiveProcess, exit_: Exit) -> Exit:
+def explain_oom_kill(process: ActiveProcess, exit_: Exit) -> Exit:
     """Return an exit with the explanation of its OOM kill, if there was one."""
     if not exit_.oom:
         return exit_
@@ -63,16 +63,16 @@ def explained(process: ActiveProcess, exit_: Exit) -> Exit:
     return dataclasses.replace(exit_, code=-signal.SIGKILL.value, message=message)
 
 
-def after(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState | Restart:
+def decide_after_exit(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState | Restart:
     """Decide whether a process that has exited is restarted or gets a final state. `health_error` is the host's health error, or ""."""
     if not process.end:  # A kill request takes precedence over a stop and over a failed start.
         if process.stop and (exit_.killed or exit_.lost):
             return FinalState(_state_after_stop(process), f"{process.stop} ({describe_exit(exit_)})")
-        recovery = _recover_failed_start(process, exit_, health_error)
+        recovery = _decide_after_failed_start(process, exit_, health_error)
         if recovery is not None:
             return recovery
-    next_ = decide(process.ref.kind, process.supervise, process.end, exit_, process.wait_s)
-    if process.description_lost and isinstance(next_, FinalState) and next_.state == "FAILED":
+    next_ = decide_restart(process.ref.kind, process.is_supervised, process.end, exit_, process.wait_s)
+    if process.is_description_lost and isinstance(next_, FinalState) and next_.state == "FAILED":
         # The driver failed, and its description was lost, so the worker cannot determine whether the driver is supervised.
         # Report RELAUNCHING. The leader changes that state to FAILED if the driver is not supervised.
         return FinalState("RELAUNCHING", next_.message)
@@ -81,28 +81,28 @@ def after(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState 
 
 def _state_after_stop(process: ActiveProcess) -> str:
     """Return the state after a stop, a drain or a disconnect timeout. KILLED would be wrong, because no user requested a kill."""
-    if process.supervise or process.description_lost or process.may_be_repeated:
+    if process.is_supervised or process.is_description_lost or process.may_be_repeated:
         return "RELAUNCHING"  # The leader queues a supervised driver again immediately.
     return "FAILED" if process.ref.kind == "driver" else "LOST"
 
 
-def _recover_failed_start(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState | Restart | None:
+def _decide_after_failed_start(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState | Restart | None:
     """Return a move to another worker or a local retry. Return None if the process did start, or if its failure is permanent."""
     if exit_.error and health_error:
-        return FinalState(_elsewhere(process), f"{health_error}; {exit_.error}")
+        return FinalState(_state_for_unhealthy_host(process), f"{health_error}; {exit_.error}")
     if exit_.error_code == UNWRITABLE:
-        if process.supervise and process.report.runs > 1:
+        if process.is_supervised and process.report.runs > 1:
             return Restart(RETRY_S, process.wait_s, exit_.error)
-        return FinalState(unstarted(process.ref), exit_.error)
-    if exit_.error and retries_start(process, exit_.error_code in (TRANSIENT, NEVER_STARTED)):
-        return restart(process.wait_s, exit_.error)
+        return FinalState(not_started_state(process.ref), exit_.error)
+    if exit_.error and should_retry_start(process, exit_.error_code in (TRANSIENT, NEVER_STARTED)):
+        return restart_with_backoff(process.wait_s, exit_.error)
     return None
 
 
-def _elsewhere(process: ActiveProcess) -> str:
+def _state_for_unhealthy_host(process: ActiveProcess) -> str:
     """Return the state that the worker reports when its host is too unhealthy to run a process.
 
     The state makes the leader schedule the work on another worker. It is RELAUNCHING for a supervised driver that has already run here.
     Any other process is reported as not started.
     """
-    return "RELAUNCHING" if process.supervise and process.report.runs > 1 else unstarted(process.ref)
+    return "RELAUNCHING" if process.is_supervised and process.report.runs > 1 else not_started_state(process.ref)

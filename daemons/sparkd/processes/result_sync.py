@@ -73,7 +73,7 @@ def sync_paths(paths: list[str]) -> None:
     pending = iter(paths)
     errors: list[Exception] = []
 
-    def sync_pending(running: _thread.LockType) -> None:
+    def sync_pending_paths(running: _thread.LockType) -> None:
         try:
             for path in pending:
                 sync_path(path)
@@ -86,9 +86,9 @@ def sync_paths(paths: list[str]) -> None:
     for running in locks:
         running.acquire()
         try:
-            _thread.start_new_thread(sync_pending, (running,))
+            _thread.start_new_thread(sync_pending_paths, (running,))
         except RuntimeError:  # The account has reached its limit of processes.
-            sync_pending(running)
+            sync_pending_paths(running)
     for running in locks:
         running.acquire()
     if errors:

@@ -31,17 +31,17 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from ..core.values import Json
-from ..util.clock import wall_ms
+from ..util.clock import unix_time_ms
 from . import launcher, shim
-from .files import Layout, read_json, write_private
-from .orphan_scan import revive, revive_moved
+from .files import Layout, read_json, write_private_json
+from .orphan_scan import restore_moved_shim_if_alive, restore_shim_if_alive
 from .prefork import ShimLauncher
 from .supervise import NEVER_STARTED, UNWRITABLE, Exit
 
 log = logging.getLogger(__name__)
 
 PRIVATE_DIRECTORY = launcher.PRIVATE_DIRECTORY
-NEVER = "never started"  # Stored by 0.1.0 or earlier: this text in exit.json, which `_code_of` matches. Do not change it.
+NEVER = "never started"  # Stored by 0.1.0 or earlier: this text in exit.json, which `_error_code_from_text` matches. Do not change it.
 DELETED = "the process's control files were deleted, so its exit status is unknown"
 #: Transient errors, after which a read is retried.
 SHORTAGE = frozenset((errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EINTR))
@@ -149,14 +149,14 @@ class Run:
             spec["results"] = str(order.results)
         path = self.control / "spec.json"
 
-        def start() -> str:
-            write_private(path, spec)
-            return (spare or ShimLauncher()).start(path)
+        def write_spec_and_start_shim() -> str:
+            write_private_json(path, spec)
+            return (spare or ShimLauncher()).start_shim(path)
 
-        response, _, code = (await asyncio.to_thread(start)).partition("\n")
+        response, _, code = (await asyncio.to_thread(write_spec_and_start_shim)).partition("\n")
         return None if response == "started" else Exit(error=response or "the shim exited without a response", error_code=code)
 
-    def order(self) -> ShimSpec | None:
+    def read_shim_spec(self) -> ShimSpec | None:
         """Return the launch spec stored in spec.json, or None if the file is missing or corrupt."""
         try:
             spec = read_json(self.control / "spec.json")
@@ -171,24 +171,24 @@ class Run:
         except (OSError, ValueError, KeyError, TypeError):
             return None
 
-    async def find(self) -> Exit | None:
+    async def read_exit_or_attach(self) -> Exit | None:
         """Return how the process exited, or None if it is still running.
 
-        After None, the caller can use `wait` to wait for the exit. If the shim (the parent of the process) is still starting, this method
+        After None, the caller can use `wait_for_exit` to wait for the exit. If the shim (the parent of the process) is still starting, this method
         waits until it has started.
         """
         until = time.monotonic() + START_S
         while True:
             pause = STARTUP_POLL_S
             try:
-                ended = self._exit()
+                ended = self._read_exit_json()
                 if ended is None and await asyncio.to_thread(self._lock_is_free):
                     # The shim may have exited since the first check, so read exit.json again now that the lock is free.
-                    ended = self._exit() or await asyncio.to_thread(self._reap)
+                    ended = self._read_exit_json() or await asyncio.to_thread(self._reap_dead_shim)
                 if ended is not None:
                     return ended
-                self.started = self._read_started()
-                if self.started is not None and self._open():
+                self.started = self._read_started_json()
+                if self.started is not None and self._open_shim_pidfd():
                     return None
             except OSError as error:  # Errors such as a full disk or too many open files do not mean that the process is dead.
                 log.warning("event=run_not_looked_at control=%s why=%s", self.control, error.strerror)
@@ -198,12 +198,12 @@ class Run:
                 until += START_S
             await asyncio.sleep(pause)
 
-    async def wait(self) -> Exit:
+    async def wait_for_exit(self) -> Exit:
         """Wait for the run to terminate and return its exit."""
         while True:
             await self._wait_for_shim_exit()
-            # The shim process appears to have exited. `find` confirms that from the lock file and exit.json.
-            ended = await self.find()
+            # The shim process appears to have exited. `read_exit_or_attach` confirms that from the lock file and exit.json.
+            ended = await self.read_exit_or_attach()
             if ended is not None:
                 return ended
 
@@ -212,25 +212,25 @@ class Run:
         """The pid of the shim while this object monitors it, or else 0."""
         return self.started.keeper_pid if self._watching and self.started is not None else 0
 
-    def is_intact(self) -> bool:
+    def is_started_file_intact(self) -> bool:
         """Return False if this object is monitoring a process whose started.json has been deleted."""
         return not self._watching or (self.control / "started.json").exists()
 
-    def never_started(self) -> bool:
+    def was_never_started(self) -> bool:
         """Return whether exit.json records that the command never ran. Raises OSError."""
-        ended = self._exit()
+        ended = self._read_exit_json()
         return ended is not None and ended.error_code == NEVER_STARTED
 
     def terminate(self) -> None:
         """Send SIGTERM to the shim (the command's parent process), which then terminates the command."""
-        self._signal(signal.SIGTERM)
+        self._signal_shim(signal.SIGTERM)
 
     def kill(self) -> None:
         """Send SIGKILL to an unresponsive shim (the command's parent process).
 
-        The kernel then kills the command. `wait` kills any descendants that remain.
+        The kernel then kills the command. `wait_for_exit` kills any descendants that remain.
         """
-        self._signal(signal.SIGKILL)
+        self._signal_shim(signal.SIGKILL)
 
     def close(self) -> None:
         """Stop monitoring the run and leave it running."""
@@ -239,24 +239,24 @@ class Run:
             os.close(self._pidfd)
             self._pidfd = -1
 
-    def _signal(self, number: int) -> None:
+    def _signal_shim(self, number: int) -> None:
         if self._pidfd >= 0:
             # Python may lack this function, or seccomp may deny it, even though pidfd_open succeeded.
             with contextlib.suppress(AttributeError, OSError):
                 signal.pidfd_send_signal(self._pidfd, number)
                 return
-        if self.started is not None and self._alive(self.started):
+        if self.started is not None and self._is_shim_alive(self.started):
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.kill(self.started.keeper_pid, number)
 
-    def _alive(self, started: Started) -> bool:
+    def _is_shim_alive(self, started: Started) -> bool:
         try:
-            fields = shim.stat_fields(started.keeper_pid)
+            fields = shim.read_proc_stat_fields(started.keeper_pid)
         except OSError:
             return False
         return int(fields[19]) == started.keeper_start and fields[0] not in "ZX" and started.boot_id == shim.boot_id()
 
-    def _open(self) -> bool:
+    def _open_shim_pidfd(self) -> bool:
         """Open a pidfd for the shim, which guards against pid reuse. Return False if the shim has exited."""
         assert self.started is not None  # noqa: S101 for the type checker
         self.close()
@@ -266,7 +266,7 @@ class Run:
             return False
         except (AttributeError, OSError):  # Python, the kernel or seccomp provides no pidfd, so `_wait_for_shim_exit` polls /proc.
             self._pidfd = -1
-        if self._alive(self.started):
+        if self._is_shim_alive(self.started):
             self._watching = True
             return True
         self.close()
@@ -277,20 +277,20 @@ class Run:
         if self._pidfd >= 0:
             future: asyncio.Future[None] = loop.create_future()
             fd = self._pidfd
-            loop.add_reader(fd, _done, future)
+            loop.add_reader(fd, _resolve_future, future)
             try:
                 await future
             finally:
                 loop.remove_reader(fd)
         else:
-            while self.started is not None and self._alive(self.started):
+            while self.started is not None and self._is_shim_alive(self.started):
                 await asyncio.sleep(POLL_S)
         self.close()
 
     def _lock_is_free(self) -> bool:
         if (self.control / "lock").is_symlink():
-            started = self._read_started()
-            return started is None or not self._alive(started)
+            started = self._read_started_json()
+            return started is None or not self._is_shim_alive(started)
         try:
             fd = os.open(self.control / "lock", os.O_RDWR)
         except FileNotFoundError:
@@ -303,7 +303,7 @@ class Run:
             os.close(fd)
         return True
 
-    def _reap(self) -> Exit | None:
+    def _reap_dead_shim(self) -> Exit | None:
         """Determine the outcome of a run whose shim (parent process) left no exit.json. Return None if the caller must check again.
 
         If the command was started, its remaining processes are killed. If not, "never started" is written to exit.json, which prevents a
@@ -318,31 +318,31 @@ class Run:
                 fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:  # A shim has just taken the lock and is starting the command.
                 return None
-            started = self._read_started()
+            started = self._read_started_json()
             # Getting the lock does not prove that the shim (the command's parent) is dead, because its lock file may have been deleted.
             # Check /proc as well. A live shim will still write exit.json itself.
-            if revive(self.control) or (started is not None and self._alive(started)):
+            if restore_shim_if_alive(self.control) or (started is not None and self._is_shim_alive(started)):
                 return None
-            if self._layout is not None and revive_moved(self._layout, self.control):
+            if self._layout is not None and restore_moved_shim_if_alive(self._layout, self.control):
                 return None
-            ended = self._exit()
+            ended = self._read_exit_json()
             if ended is not None:
                 return ended
-            now_ms = wall_ms()
+            now_ms = unix_time_ms()
             if started is None:
                 never = self.started is None and was_prepared(self.control.parent, self.control)
                 result: dict[str, object] = {"error": NEVER, "error_code": NEVER_STARTED} if never else {"lost": DELETED}
                 result["ended_ms"] = now_ms
                 shim.write_json(str(self.control), "exit.json", result, "exit.tmp")
-                return _as_exit(result)
-            result = {"lost": end_orphans(started), "started_ms": started.started_ms, "ended_ms": now_ms}
+                return _parse_exit_json(result)
+            result = {"lost": kill_orphans(started), "started_ms": started.started_ms, "ended_ms": now_ms}
             with contextlib.suppress(OSError):  # If the disk is full, the next check derives the same result from started.json.
                 shim.write_json(str(self.control), "exit.json", result, "exit.tmp")
-            return _as_exit(result)
+            return _parse_exit_json(result)
         finally:
             os.close(fd)
 
-    def _read_started(self) -> Started | None:
+    def _read_started_json(self) -> Started | None:
         """Return the contents of started.json, or None if it is missing. Raises OSError if it may exist but cannot be read."""
         try:
             body = read_json(self.control / "started.json")
@@ -356,17 +356,17 @@ class Run:
         ):  # The file is written atomically, so this is disk corruption, and the command may have run.
             return Started(-1, 0, shim.boot_id(), -1, 0, 0)  # The id -1 matches no process or session, so nothing is signalled.
 
-    def _exit(self) -> Exit | None:
+    def _read_exit_json(self) -> Exit | None:
         try:
-            return _as_exit(read_json(self.control / "exit.json"))
+            return _parse_exit_json(read_json(self.control / "exit.json"))
         except FileNotFoundError:
             return None
         except OSError as error:
             if error.errno in SHORTAGE:
                 raise
-            return Exit(lost=f"{self.control / 'exit.json'} cannot be read: {error.strerror}", ended_ms=wall_ms())
+            return Exit(lost=f"{self.control / 'exit.json'} cannot be read: {error.strerror}", ended_ms=unix_time_ms())
         except (ValueError, TypeError, AttributeError) as error:
-            return Exit(lost=f"{self.control / 'exit.json'} cannot be read: {type(error).__name__}", ended_ms=wall_ms())
+            return Exit(lost=f"{self.control / 'exit.json'} cannot be read: {type(error).__name__}", ended_ms=unix_time_ms())
 
 
 def run_directories(attempt: Path) -> list[tuple[int, int, Path]]:
@@ -397,7 +397,7 @@ def was_prepared(attempt: Path, run: Path | None = None) -> bool:
     return (attempt / "launch.json").exists() or (run is not None and (run / "spec.json").exists())
 
 
-def _as_exit(body: Json) -> Exit:
+def _parse_exit_json(body: Json) -> Exit:
     code = body.get("exit_code")
     if code is None and body.get("signal") is not None:
         code = -int(body["signal"])
@@ -406,7 +406,7 @@ def _as_exit(body: Json) -> Exit:
         code=code,
         killed=bool(body.get("killed")),
         error=error,
-        error_code=str(body["error_code"] if "error_code" in body else _code_of(error)),
+        error_code=str(body["error_code"] if "error_code" in body else _error_code_from_text(error)),
         lost=str(body.get("lost") or ""),
         message=str(body.get("message") or ""),
         started_ms=int(body.get("started_ms") or 0),
@@ -417,23 +417,23 @@ def _as_exit(body: Json) -> Exit:
     )
 
 
-def _code_of(error: str) -> str:
+def _error_code_from_text(error: str) -> str:
     """Derive the error code from the error text. Stored by 0.1.0 or earlier: exit files without an error_code field."""
     return UNWRITABLE if error.startswith("cannot write") else NEVER_STARTED if error == NEVER else ""
 
 
-def _done(future: asyncio.Future[None]) -> None:
+def _resolve_future(future: asyncio.Future[None]) -> None:
     if not future.done():
         future.set_result(None)
 
 
-def end_orphans(started: Started) -> str:
+def kill_orphans(started: Started) -> str:
     """Kill the processes that remain after their parent (the shim) died. Return a message that explains why the exit status is lost."""
     if started.boot_id != shim.boot_id():
         return "the host was restarted while the process was running"
     count = 0
     for _ in range(50):
-        left = session(started)
+        left = find_session_pids(started)
         if not left:
             break
         count = max(count, len(left))
@@ -445,7 +445,7 @@ def end_orphans(started: Started) -> str:
     return f"the shim (pid {started.keeper_pid}) was killed, so the exit status is unknown{ended}"
 
 
-def session(started: Started) -> list[int]:
+def find_session_pids(started: Started) -> list[int]:
     """Return the pids of the live processes in the command's Unix session.
 
     The session id equals the command's pid. The kernel does not reuse that number while the session has members.
@@ -455,7 +455,7 @@ def session(started: Started) -> list[int]:
         if not entry.isdigit():
             continue
         try:
-            fields = shim.stat_fields(int(entry))
+            fields = shim.read_proc_stat_fields(int(entry))
         except OSError:
             continue
         if int(fields[3]) != started.pid or fields[0] in "ZX" or int(fields[19]) < started.start:
@@ -466,7 +466,7 @@ def session(started: Started) -> list[int]:
     return found
 
 
-def write_files(directory: Path, files: Mapping[str, str]) -> None:
+def write_private_files(directory: Path, files: Mapping[str, str]) -> None:
     """Write text files with mode 0600. Raises OSError."""
     for name, text in files.items():
         fd = os.open(directory / name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
@@ -474,7 +474,7 @@ def write_files(directory: Path, files: Mapping[str, str]) -> None:
             file.write(text)
 
 
-def forget_secrets(attempt: Path) -> None:
+def delete_secret_files(attempt: Path) -> None:
     """Remove the files that are needed only to start the process, because they may contain secrets."""
     for path in (attempt / "launch.json", attempt / "spark.properties", *attempt.glob("java.options*"), *attempt.glob("*/spec.json")):
         with contextlib.suppress(OSError):

@@ -24,16 +24,16 @@ SAMPLE_S = 3.0
 UNSHARED_STATE = ".unshared-state"
 
 
-def _has_unshared_state(process: ActiveProcess) -> bool:
+def _has_unshared_checkpoint(process: ActiveProcess) -> bool:
     """Return whether a process is an executor that has found a checkpoint that its driver does not share."""
-    spec = process.run.order() if process.run and process.ref.kind == "executor" else None
+    spec = process.run.read_shim_spec() if process.run and process.ref.kind == "executor" else None
     return spec is not None and os.path.lexists((spec.working_directory or spec.directory) / UNSHARED_STATE)
 
 
 def _read_notices(process: ActiveProcess) -> Notices | None:
     """Return a driver's notices. The path does not come from the launch's environment, which the driver's owner can forge."""
-    spec = process.run.order() if process.run and process.ref.kind == "driver" else None
-    return notices.read(spec.results) if spec is not None and spec.results is not None else None
+    spec = process.run.read_shim_spec() if process.run and process.ref.kind == "driver" else None
+    return notices.read_notices(spec.results) if spec is not None and spec.results is not None else None
 
 
 class Sampler:
@@ -49,32 +49,32 @@ class Sampler:
         with contextlib.suppress(OSError, ValueError):
             self.usage = dict(codec.decode(list[tuple[ProcessRef, Usage]], read_json(path)))
 
-    async def run(self) -> None:
+    async def sample_periodically(self) -> None:
         """Take a sample every SAMPLE_S seconds."""
         while True:
             await asyncio.sleep(SAMPLE_S)
             if self._active or self.usage:
-                await self.sample()
+                await self.sample_usage()
 
-    async def sample(self) -> None:
+    async def sample_usage(self) -> None:
         """Measure all running processes, and save their usage."""
         shims = {run.shim_pid: (process, run) for process in self._active.values() if (run := process.run) and run.shim_pid}
-        for pid, reading in (await asyncio.to_thread(self._measure, {pid: run for pid, (_, run) in shims.items()})).items():
+        for pid, reading in (await asyncio.to_thread(self._measure_runs, {pid: run for pid, (_, run) in shims.items()})).items():
             process, run = shims[pid]
             if run.shim_pid:  # The run may have ended during the measurement.
-                self._add(process, reading)
+                self._record_reading(process, reading)
         measured = [process for process, _ in shims.values() if process.ref in self.usage]
-        for process in await asyncio.to_thread(lambda: list(filter(_has_unshared_state, measured))):
-            self._note_unshared_state(process.ref)
+        for process in await asyncio.to_thread(lambda: list(filter(_has_unshared_checkpoint, measured))):
+            self._record_unshared_checkpoint(process.ref)
         all_notices = await asyncio.to_thread(lambda: list(map(_read_notices, measured)))
         for process, reported in zip(measured, all_notices, strict=True):
-            if process.run and process.run.shim_pid:  # Otherwise `exited` may already have recorded newer notices.
-                self._note_notices(process.ref, reported)
+            if process.run and process.run.shim_pid:  # Otherwise `record_exit` may already have recorded newer notices.
+                self._record_notices(process.ref, reported)
         self.usage = {ref: usage for ref, usage in self.usage.items() if ref in self._active}
         self._runs = {ref: run for ref, run in self._runs.items() if ref in self._active}
-        await asyncio.to_thread(self._save, list(self.usage.items()))
+        await asyncio.to_thread(self._save_usage, list(self.usage.items()))
 
-    def _measure(self, runs: Mapping[int, Run]) -> dict[int, Reading]:
+    def _measure_runs(self, runs: Mapping[int, Run]) -> dict[int, Reading]:
         """Return the readings by shim pid. A value that the run's cgroup does not provide comes from its process tree."""
         roots = {pid: pid for pid in runs}
         cgroups: dict[int, tuple[int, float | None]] = {}
@@ -82,31 +82,31 @@ class Sampler:
             with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
                 unit = read_json(run.control / "unit.json")
                 roots[pid] = int(unit["pid"])
-                cgroups |= {pid: launcher.usage(unit["cgroup"])} if unit["cgroup"] else {}
-        trees = self._trees.measure(roots.values())
+                cgroups |= {pid: launcher.read_cgroup_usage(unit["cgroup"])} if unit["cgroup"] else {}
+        trees = self._trees.measure_trees(roots.values())
         readings = {pid: trees[root] for pid, root in roots.items()}
         for pid, (memory_bytes, cpu_s) in cgroups.items():
             readings[pid] = readings[pid]._replace(memory_bytes=memory_bytes, cpu_s=cpu_s or readings[pid].cpu_s)
         return readings
 
-    def exited(self, process: ActiveProcess, cpu_s: float | None, peak_mb: int = 0) -> None:
+    def record_exit(self, process: ActiveProcess, cpu_s: float | None, peak_mb: int = 0) -> None:
         """Record the end of a run. `cpu_s` is the shim's total, which includes the time since the last sample, or None if unknown."""
         if cpu_s is not None or process.ref in self.usage:
-            self._add(process, Reading(0, cpu_s or 0.0), running=False)
+            self._record_reading(process, Reading(0, cpu_s or 0.0), running=False)
             usage = self.usage[process.ref]
             self.usage[process.ref] = dataclasses.replace(usage, peak_memory_mb=max(usage.peak_memory_mb, peak_mb))
-            if _has_unshared_state(process):  # A short stream can end between two samples.
-                self._note_unshared_state(process.ref)
-        self._note_notices(process.ref, _read_notices(process))
+            if _has_unshared_checkpoint(process):  # A short stream can end between two samples.
+                self._record_unshared_checkpoint(process.ref)
+        self._record_notices(process.ref, _read_notices(process))
 
-    def _note_notices(self, ref: ProcessRef, reported: Notices | None) -> None:
+    def _record_notices(self, ref: ProcessRef, reported: Notices | None) -> None:
         if reported is not None:  # The notices stay if the program empties its directory.
             self.usage[ref] = dataclasses.replace(self.usage.get(ref, Usage()), notices=reported)
 
-    def _note_unshared_state(self, ref: ProcessRef) -> None:
+    def _record_unshared_checkpoint(self, ref: ProcessRef) -> None:
         self.usage[ref] = dataclasses.replace(self.usage[ref], unshared_state=True)
 
-    def _add(self, process: ActiveProcess, reading: Reading, running: bool = True) -> None:
+    def _record_reading(self, process: ActiveProcess, reading: Reading, running: bool = True) -> None:
         old, now_s = self.usage.get(process.ref, Usage()), time.monotonic()
         # After a worker restart, the first reading overlaps with the saved CPU time.
         run, offset_s, read_s = self._runs.get(process.ref, (process.run, max(0.0, old.cpu_s - reading.cpu_s), 0.0))
@@ -129,7 +129,7 @@ class Sampler:
             notices=old.notices,
         )
 
-    def _save(self, usage: list[tuple[ProcessRef, Usage]]) -> None:
+    def _save_usage(self, usage: list[tuple[ProcessRef, Usage]]) -> None:
         # The file needs no fsync, because the processes do not survive a reboot. A full disk must not stop the sampling.
         with contextlib.suppress(OSError):
             temporary = self._path.with_suffix(".tmp")

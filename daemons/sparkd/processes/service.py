@@ -18,7 +18,7 @@ log = logging.getLogger(__name__)
 Job = Literal["restart", "stop", "none"]
 
 
-def unit_of(cgroup: str) -> str:
+def parse_systemd_unit(cgroup: str) -> str:
     """Return the systemd service name in `cgroup`, the text of /proc/self/cgroup, or "". The name need not be the last path component."""
     for line in cgroup.splitlines():
         for part in reversed(line.rpartition(":")[2].split("/")):
@@ -27,7 +27,7 @@ def unit_of(cgroup: str) -> str:
     return ""
 
 
-def job_of(unit: str, listed: str) -> Job:
+def parse_systemd_job_type(unit: str, listed: str) -> Job:
     """Return a unit's job type from the output of `systemctl list-jobs`, whose columns are JOB UNIT TYPE STATE."""
     for line in listed.splitlines():
         fields = line.split()
@@ -37,23 +37,23 @@ def job_of(unit: str, listed: str) -> Job:
     return "none"
 
 
-async def current_job() -> Job:
+async def current_systemd_job() -> Job:
     """Return the systemd job for this process's unit, or "none" if systemd is absent or does not respond in time."""
     try:
-        unit = unit_of(Path("/proc/self/cgroup").read_text(encoding="utf-8", errors="replace"))
+        unit = parse_systemd_unit(Path("/proc/self/cgroup").read_text(encoding="utf-8", errors="replace"))
     except OSError:
         return "none"
     if not unit or "INVOCATION_ID" not in os.environ:
         return "none"
     try:
         async with asyncio.timeout(SYSTEMCTL_TIMEOUT_S):
-            return job_of(unit, await _list_jobs())
+            return parse_systemd_job_type(unit, await _list_systemd_jobs())
     except (OSError, TimeoutError) as error:
         log.warning("event=systemd_does_not_answer unit=%s why=%r action=stop", unit, error)
         return "none"
 
 
-async def _list_jobs() -> str:
+async def _list_systemd_jobs() -> str:
     process = await asyncio.create_subprocess_exec(
         *("systemctl", "list-jobs", "--no-legend", "--no-pager", "--plain", "--full"),
         stdin=asyncio.subprocess.DEVNULL,

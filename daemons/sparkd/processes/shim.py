@@ -83,18 +83,18 @@ RESERVED = 4096  # Bytes reserved for exit.json (one disk block).
 NOTICE = b"\n[sparkd: output was lost here, the file could not be written: %s]\n"
 
 
-def anchor_path(log: str) -> str:
+def log_anchor_path(log: str) -> str:
     """Return the path of a log's anchor file."""
     return os.path.join(os.path.dirname(log), f".{os.path.basename(log)}.anchor")
 
 
-def read_anchor(log: str) -> tuple[int, int]:
+def read_log_anchor(log: str) -> tuple[int, int]:
     """Return the inode of the log's most recently rotated file, and the offset in the whole output at which that file ends.
 
     The anchor keeps offsets stable after rotation has deleted the start of the output. A log that was never rotated has the anchor (0, 0).
     """
     try:
-        fd = os.open(anchor_path(log), os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        fd = os.open(log_anchor_path(log), os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         try:
             inode, end = map(int, os.read(fd, 64).split())
         finally:
@@ -111,23 +111,23 @@ class Log:
         """Open the file for appending. If `interval_s` is set, also rotate at each multiple of it in Unix time. Raises OSError."""
         self.path, self.limit, self.keep = path, max(limit, 1), keep
         self.interval_s = interval_s
-        self.until_s = self._next()
+        self.until_s = self._next_rotation_time()
         self.lost = ""
         self.deleted_s = 0.0  # Monotonic time at which the file was first found deleted, or 0.
         self.fd = -1
-        self._open()
+        self._open_log_file()
 
-    def _open(self) -> None:
+    def _open_log_file(self) -> None:
         os.makedirs(os.path.dirname(self.path), exist_ok=True)
         # Use O_NOFOLLOW, because the command can write to this directory and could replace the log with a symlink.
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK
         self.fd = os.open(self.path, flags, 0o644)
         self.size = os.fstat(self.fd).st_size
 
-    def _rotate(self) -> None:
+    def _rotate_log(self) -> None:
         previous, self.fd = self.fd, -1
         try:
-            self._write_anchor(os.fstat(previous).st_ino)
+            self._write_log_anchor(os.fstat(previous).st_ino)
             for number in range(self.keep, 0, -1):
                 older = self.path if number == 1 else f"{self.path}.{number - 1}"
                 try:
@@ -136,13 +136,13 @@ class Log:
                     pass
             if self.keep <= 0:
                 os.unlink(self.path)
-            self._open()
+            self._open_log_file()
         finally:
             os.close(previous)  # Close it last, so that the new file cannot reuse the inode number in the anchor.
 
-    def _write_anchor(self, inode: int) -> None:
-        """Record the offset at which the current file ends (see `read_anchor`). Errors are ignored, because rotation frees disk space."""
-        anchored, end = read_anchor(self.path)
+    def _write_log_anchor(self, inode: int) -> None:
+        """Record the offset at which the current file ends (see `read_log_anchor`). Errors are ignored, because rotation frees disk space."""
+        anchored, end = read_log_anchor(self.path)
         for number in range(self.keep + 1):
             try:
                 status = os.lstat(f"{self.path}.{number}" if number else self.path)
@@ -151,7 +151,7 @@ class Log:
             if status.st_ino == anchored:
                 break
             end += status.st_size
-        path = anchor_path(self.path)
+        path = log_anchor_path(self.path)
         try:
             fd = os.open(f"{path}.tmp", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW | os.O_NONBLOCK, 0o644)
             with os.fdopen(fd, "w", encoding="ascii") as file:
@@ -160,11 +160,11 @@ class Log:
         except OSError:
             pass
 
-    def _next(self) -> float:
+    def _next_rotation_time(self) -> float:
         """Return the Unix time of the next time-based rotation."""
         return (time.time() // self.interval_s + 1) * self.interval_s if self.interval_s else float("inf")
 
-    def _deleted(self) -> None:
+    def _handle_deleted_log(self) -> None:
         """Handle a log file that was deleted while open. After DELETING_S seconds, close it so that `write` creates a new file."""
         self.deleted_s = self.deleted_s or time.monotonic()
         if time.monotonic() - self.deleted_s >= DELETING_S:
@@ -172,22 +172,22 @@ class Log:
             os.close(self.fd)
             self.fd = -1
 
-    def write(self, data: bytes) -> None:
+    def append_to_log(self, data: bytes) -> None:
         """Append output. Never raises."""
         try:
             if self.fd >= 0 and os.fstat(self.fd).st_nlink == 0:
-                self._deleted()
+                self._handle_deleted_log()
             if self.fd < 0:
-                self._open()
+                self._open_log_file()
             if self.until_s < float("inf") and time.time() >= self.until_s:
-                self.until_s = self._next()
+                self.until_s = self._next_rotation_time()
                 if self.size:
-                    self._rotate()
+                    self._rotate_log()
             if self.lost:
                 data = NOTICE % self.lost.encode() + data
             while data:
                 if self.size >= self.limit:
-                    self._rotate()
+                    self._rotate_log()
                 done = os.write(self.fd, data[: max(1, self.limit - self.size)])
                 self.size += done
                 data = data[done:]
@@ -217,7 +217,7 @@ class LauncherLink:
         self.state: dict[str, Any] = {}
         self.open = True
 
-    def start(self, request: dict[str, Any], pipes: list[int]) -> None:
+    def request_launch(self, request: dict[str, Any], pipes: list[int]) -> None:
         """Send a request with the pipes for stdout and stderr, and wait until the command runs. Raises LauncherError."""
         import socket
 
@@ -234,7 +234,7 @@ class LauncherLink:
                 self.socket.sendall(data[1:])
             except ConnectionError:
                 pass  # The launcher rejected the request early, and its response has the reason.
-            while not self.state and self.receive():
+            while not self.state and self.receive_responses():
                 pass
             self.socket.settimeout(None)
             why = "it closed the connection"
@@ -244,7 +244,7 @@ class LauncherLink:
             unavailable = f"the launcher at {self.path} is unavailable: {why}; check spark-launcher.socket and its units with systemctl"
             raise LauncherError(self.state.get("error") or unavailable, self.state.get("host", True))
 
-    def receive(self) -> bool:
+    def receive_responses(self) -> bool:
         """Wait for data, and add the complete responses to `state`. Return False if the launcher has closed the connection."""
         try:
             data = self.socket.recv(CHUNK)
@@ -256,14 +256,14 @@ class LauncherLink:
         self.open = bool(data)
         return self.open
 
-    def signal(self, number: int) -> None:
+    def send_signal(self, number: int) -> None:
         """Signal all processes of the command."""
         try:
             self.socket.send(bytes([number]))
         except OSError:
             pass
 
-    def kill(self) -> None:
+    def kill_command(self) -> None:
         """Close the sending side, which kills the command or prevents its start. Any thread may call this."""
         try:
             self.socket.shutdown(1)  # SHUT_WR
@@ -279,7 +279,7 @@ class DisconnectDeadline:
         self.seconds, self.path = seconds, path
         self.due_s = contact_s + seconds
 
-    def has_expired(self) -> bool:
+    def is_disconnect_timeout_expired(self) -> bool:
         """Apply the worker's latest contact, and return whether the timeout has expired.
 
         A contact that is read after the deadline does not count, because the leader may have started the next attempt by then.
@@ -319,7 +319,7 @@ class Shim:
         # The import cannot wait until the command exits, because an upgrade may have removed the file by then.
         self.result_sync: Any = import_sibling("result_sync") if "results" in spec else None
 
-    def start(self) -> str:
+    def start_command(self) -> str:
         """Write started.json and then start the command. Return an error message, or "" on success."""
         spec = self.spec
         self.started_ms = int(time.time() * 1000)
@@ -330,13 +330,13 @@ class Shim:
                 os.umask(0o077)  # A deleted log directory is recreated without its ACL, and must stay private.
             limits = (spec["log_max_bytes"], spec["log_keep"], spec.get("log_interval_s") or 0)
             logs = [Log(spec[name], *limits) for name in ("stdout", "stderr")]
-            self.reserve()
+            self.reserve_exit_file_space()
         except OSError as error:
             self.error_code = UNWRITABLE
             return f"cannot write {error.filename or self.control}: {error.strerror}"
         if spec.get("worker_url"):
             try:
-                self.verifier = verifier_class()(not spec.get("authenticated"))
+                self.verifier = import_verifier_class()(not spec.get("authenticated"))
             except OSError as error:
                 return f"cannot listen on 127.0.0.1: {error.strerror}"
             spec["argv"] = [self.verifier.url if text == "{{WORKER_URL}}" else text for text in spec["argv"]]
@@ -345,39 +345,39 @@ class Shim:
             os.set_blocking(reader, False)
             self.logs[reader] = log
         writers = [writer for _, writer in pipes]
-        why = self.start_unit(self.link, writers) if self.link else self.start_child(*writers)
+        why = self.start_through_launcher(self.link, writers) if self.link else self.start_child_process(*writers)
         for writer in writers:
             os.close(writer)
         return why
 
-    def start_unit(self, link: LauncherLink, writers: list[int]) -> str:
+    def start_through_launcher(self, link: LauncherLink, writers: list[int]) -> str:
         """Start the command through the launcher. Return an error message, or "" on success."""
         self.pid = -1  # This id matches no process, so a worker that finds the shim dead signals nothing.
-        if why := self.write_started() or self.start_disconnect_timeout():
+        if why := self.write_started_json() or self.start_disconnect_timeout():
             return why
         try:
-            link.start(self.spec["unit"] | {name: self.spec[name] for name in ("argv", "environment", "directory")}, writers)
+            link.request_launch(self.spec["unit"] | {name: self.spec[name] for name in ("argv", "environment", "directory")}, writers)
         except LauncherError as error:
             self.error_code = UNWRITABLE if error.host else ""
             return str(error)
         try:
             with open(os.path.join(self.control, "unit.json"), "w", encoding="ascii") as file:
-                json.dump(link.state | identity(link.state["pid"]), file)
+                json.dump(link.state | process_identity(link.state["pid"]), file)
         except OSError:
             pass  # Only the usage samples and survivors.py use this file.
         return ""
 
-    def start_child(self, out: int, err: int) -> str:
+    def start_child_process(self, out: int, err: int) -> str:
         """Start the command as a child process. Return an error message, or "" on success."""
         go_read, go_write = os.pipe()
         failed_read, failed_write = os.pipe()
         self.pid = os.fork()
         if self.pid == 0:
             os.close(go_write)
-            run(self.spec, out, err, go_read, failed_write)
+            exec_command(self.spec, out, err, go_read, failed_write)
         os.close(go_read)
         os.close(failed_write)
-        if why := self.write_started() or self.start_disconnect_timeout():
+        if why := self.write_started_json() or self.start_disconnect_timeout():
             os.close(go_write)  # The child then reads EOF and exits without running the command.
             os.waitpid(self.pid, 0)
             return why
@@ -390,15 +390,15 @@ class Shim:
             os.waitpid(self.pid, 0)
         return why
 
-    def write_started(self) -> str:
+    def write_started_json(self) -> str:
         """Write started.json. Return an error message, or "" on success."""
         try:
             started = {
                 "pid": self.pid,
-                "start": start_time(os.getpid() if self.link else self.pid),
+                "start": process_start_time(os.getpid() if self.link else self.pid),
                 "boot_id": boot_id(),
                 "keeper_pid": os.getpid(),
-                "keeper_start": start_time(os.getpid()),
+                "keeper_start": process_start_time(os.getpid()),
                 "started_ms": self.started_ms,
             }
             write_json(self.control, "started.json", started)
@@ -414,28 +414,28 @@ class Shim:
             return ""
         deadline = DisconnectDeadline(**self.spec["disconnect_timeout"])
         why = "the disconnect timeout expired before the start"
-        if not deadline.has_expired():
+        if not deadline.is_disconnect_timeout_expired():
             try:
-                _thread.start_new_thread(self.enforce, (deadline,))
+                _thread.start_new_thread(self.enforce_disconnect_timeout, (deadline,))
                 return ""
             except RuntimeError as error:
                 why = f"cannot enforce the disconnect timeout: {error}"
         self.error_code = UNWRITABLE
         return why
 
-    def enforce(self, deadline: DisconnectDeadline) -> None:
+    def enforce_disconnect_timeout(self, deadline: DisconnectDeadline) -> None:
         """Wait for the deadline, and then kill all processes until the shim exits."""
-        while not deadline.has_expired():
+        while not deadline.is_disconnect_timeout_expired():
             time.sleep(CONTACT_POLL_S)
         self.disconnected = self.status is None
         while True:
             if self.link:
-                self.link.kill()
+                self.link.kill_command()
             else:
-                self.signal_all(signal.SIGKILL)
+                self.signal_all_processes(signal.SIGKILL)
             time.sleep(CONTACT_POLL_S)
 
-    def reserve(self) -> None:
+    def reserve_exit_file_space(self) -> None:
         """Reserve the disk space of exit.json. Raises OSError."""
         fd = os.open(os.path.join(self.control, "exit.tmp"), os.O_WRONLY | os.O_CREAT, 0o644)
         try:
@@ -444,23 +444,23 @@ class Shim:
         finally:
             os.close(fd)
 
-    def loop(self, wakeup: int) -> None:
+    def supervise_until_exit(self, wakeup: int) -> None:
         """Copy output and reap children until the command and all its descendants have exited."""
         poll = self.create_poll(wakeup)
         while not self.link or self.link.open:
-            self.reap()
+            self.reap_children()
             if self.status is not None:
-                if not self.link and not descendants():
+                if not self.link and not list_descendants():
                     break
-                self.terminate_leftovers(self.status)
+                self.terminate_leftover_processes(self.status)
             if self.deadline is not None and time.monotonic() >= self.deadline:
                 if self.kills * KILL_INTERVAL_S > UNKILLABLE_S:
                     break
-                self.signal_all(signal.SIGKILL)
+                self.signal_all_processes(signal.SIGKILL)
                 self.kills += 1
                 self.deadline = time.monotonic() + KILL_INTERVAL_S
             self.handle_events(poll, wakeup)
-        self.reap()
+        self.reap_children()
         self.copy_remaining_output()
 
     def create_poll(self, wakeup: int) -> select.poll:
@@ -484,27 +484,27 @@ class Shim:
                 if signal.SIGTERM in os.read(wakeup, 1024) and not self.kill_requested:
                     self.handle_kill_request()
             elif self.link and fd == self.link.socket.fileno():
-                self.link.receive()
+                self.link.receive_responses()
             elif fd not in self.logs:
-                self.verifier.ready(fd, poll)
-            elif not self.copy(fd):
+                self.verifier.handle_readable_socket(fd, poll)
+            elif not self.copy_output_to_log(fd):
                 poll.unregister(fd)
 
-    def terminate_leftovers(self, status: int) -> None:
+    def terminate_leftover_processes(self, status: int) -> None:
         """Send SIGTERM to the descendants of a command that has exited with `status`, unless they have already received it."""
         if self.deadline is None:  # The command exited on its own, but some descendants are still running.
             if self.sigterm_deadline is None:
                 self.sigterm_deadline = time.monotonic() + (JVM_EXIT_S if self.runs_shutdown_hooks(status) else 0)
             if time.monotonic() >= self.sigterm_deadline:
-                self.end(self.leftover_timeout_s(status))
+                self.begin_termination(self.leftover_timeout_s(status))
         elif self.spared:
-            self.end(self.deadline - time.monotonic())
+            self.begin_termination(self.deadline - time.monotonic())
 
     def copy_remaining_output(self) -> None:
         """Empty the pipes. The reads are limited, because a surviving process could keep writing."""
         for reader in list(self.logs):
             for _ in range(LAST_READS):
-                if not self.copy(reader):
+                if not self.copy_output_to_log(reader):
                     break
 
     def runs_shutdown_hooks(self, status: int) -> bool:
@@ -521,26 +521,26 @@ class Shim:
     def handle_kill_request(self) -> None:
         """Stop all processes within the grace period. A command that has already exited keeps its result."""
         grace_s = self.spec["terminate_timeout_s"]
-        self.reap()
+        self.reap_children()
         if self.status is None:
             self.kill_requested = True
-            self.end(grace_s)
+            self.begin_termination(grace_s)
         elif self.deadline is None:
-            self.end(min(self.leftover_timeout_s(self.status), grace_s))
+            self.begin_termination(min(self.leftover_timeout_s(self.status), grace_s))
         else:
             self.deadline = min(self.deadline, time.monotonic() + grace_s)
 
-    def copy(self, reader: int) -> bool:
+    def copy_output_to_log(self, reader: int) -> bool:
         """Copy available output to the log. Return False at EOF or if no output is available."""
         try:
             data = os.read(reader, CHUNK)
         except BlockingIOError:
             return False
         if data:
-            self.logs[reader].write(data)
+            self.logs[reader].append_to_log(data)
         return bool(data)
 
-    def reap(self) -> None:
+    def reap_children(self) -> None:
         """Reap all exited children, including orphaned descendants."""
         if self.link:
             self.status = self.link.state.get("code")
@@ -554,32 +554,32 @@ class Shim:
             if pid == self.pid:
                 self.status = os.waitstatus_to_exitcode(status)
 
-    def end(self, timeout_s: float) -> None:
+    def begin_termination(self, timeout_s: float) -> None:
         """Send SIGTERM and set the deadline for SIGKILL. SIGCONT is also sent, so that a stopped process can handle the SIGTERM."""
         self.spared = bool(self.spec.get("main_first")) and self.status is None and (not self.link or "main_only" in self.link.state)
         if not self.spared:
-            self.signal_all(signal.SIGTERM)
+            self.signal_all_processes(signal.SIGTERM)
         elif self.link:
-            self.link.signal(self.link.state["main_only"])
+            self.link.send_signal(self.link.state["main_only"])
         else:
             try:
                 os.kill(self.pid, signal.SIGTERM)
             except OSError:
                 pass
-        self.signal_all(signal.SIGCONT)
+        self.signal_all_processes(signal.SIGCONT)
         self.deadline = time.monotonic() + timeout_s
 
-    def signal_all(self, number: int) -> None:
+    def signal_all_processes(self, number: int) -> None:
         """Signal the command's process group and all descendants outside that group."""
         if self.link:
-            self.link.signal(number)
+            self.link.send_signal(number)
             return
         if self.status is None:
             try:
                 os.killpg(self.pid, number)
             except OSError:
                 pass
-        for pid, group in descendants():
+        for pid, group in list_descendants():
             # Skip members of the command's group if killpg above has already signalled them.
             if self.status is not None or group != self.pid:
                 try:
@@ -597,7 +597,7 @@ class Shim:
             self.sync_as_account()
         except LauncherError as error:  # An upgrade or a host shutdown must not fail a job that has succeeded.
             _, stderr = self.logs.values()
-            stderr.write(f"[sparkd: flushing the whole file system instead of the job's files: {error}]\n".encode(errors="replace"))
+            stderr.append_to_log(f"[sparkd: flushing the whole file system instead of the job's files: {error}]\n".encode(errors="replace"))
             self.result_sync.sync_file_system(logs)
         self.result_sync.sync_process_directory(logs, excluded=os.path.basename(self.spec["results"]))
 
@@ -611,8 +611,8 @@ class Shim:
         reader, writer = os.pipe()
         os.set_blocking(reader, False)
         with link.socket, open(reader, "rb", buffering=0) as output, open(writer, "wb"):
-            link.start(request, [writer, writer])
-            while "code" not in link.state and link.receive():
+            link.request_launch(request, [writer, writer])
+            while "code" not in link.state and link.receive_responses():
                 pass
             message = (output.read(SYNC_ERROR_LENGTH) or b"").decode(errors="replace").strip()
         code = link.state.get("code")
@@ -643,7 +643,7 @@ class Shim:
             result["lost"] = DISCONNECTED
         return result
 
-    def finish(self, error: str = "") -> None:
+    def sync_results_and_record_exit(self, error: str = "") -> None:
         """Flush a successful command's results, and write exit.json.
 
         If the command was started, the write is retried until a full or read-only disk is writable again.
@@ -655,10 +655,10 @@ class Shim:
             except OSError as failure:
                 del result["exit_code"]
                 result["lost"] = NOT_SYNCED % str(failure)[:SYNC_ERROR_LENGTH]
-        left = descendants()
+        left = list_descendants()
         if left:
             result["message"] = f"processes still running after SIGKILL: {[pid for pid, _ in left[:20]]}"
-            result["survivors"] = [[pid, identity(pid).get("start")] for pid, _ in left[:100]]
+            result["survivors"] = [[pid, process_identity(pid).get("start")] for pid, _ in left[:100]]
         while True:
             try:
                 write_json(self.control, "exit.json", result, "exit.tmp")
@@ -671,7 +671,7 @@ class Shim:
                 time.sleep(1.0)
 
 
-def run(spec: Spec, out: int, err: int, go: int, failed: int) -> None:
+def exec_command(spec: Spec, out: int, err: int, go: int, failed: int) -> None:
     """Execute the command in the forked child. Never returns."""
     try:
         os.setsid()
@@ -687,7 +687,7 @@ def run(spec: Spec, out: int, err: int, go: int, failed: int) -> None:
                 pass
         signal.pthread_sigmask(signal.SIG_SETMASK, ())
         signal.set_wakeup_fd(-1)
-        lift_oom_score()
+        reset_oom_score()
         null = os.open(os.devnull, os.O_RDONLY)
         os.dup2(null, 0)
         os.dup2(out, 1)
@@ -701,7 +701,7 @@ def run(spec: Spec, out: int, err: int, go: int, failed: int) -> None:
     os._exit(127)
 
 
-def verifier_class() -> Any:
+def import_verifier_class() -> Any:
     """Import and return the Verifier class from verifier.py in this file's directory."""
     return import_sibling("verifier").Verifier
 
@@ -714,7 +714,7 @@ def import_sibling(name: str) -> Any:
     return __import__(name)
 
 
-def lift_oom_score() -> None:
+def reset_oom_score() -> None:
     """Reset a negative oom_score_adj to 0.
 
     The worker's systemd unit protects the worker from the OOM killer. Drivers and executors must not inherit that protection.
@@ -733,22 +733,22 @@ def prctl(option: int, value: int) -> None:
     ctypes.CDLL(None).prctl(option, ctypes.c_ulong(value), 0, 0, 0)
 
 
-def stat_fields(pid: int) -> list[str]:
+def read_proc_stat_fields(pid: int) -> list[str]:
     """Return the fields of /proc/PID/stat, starting with field 3 (the state). Raises OSError."""
     with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
         return file.read().rpartition(")")[2].split()
 
 
-def start_time(pid: int) -> int:
+def process_start_time(pid: int) -> int:
     """Return when the process started, in clock ticks since boot. Raises OSError."""
-    return int(stat_fields(pid)[19])
+    return int(read_proc_stat_fields(pid)[19])
 
 
-def identity(pid: int) -> dict[str, Any]:
+def process_identity(pid: int) -> dict[str, Any]:
     """Return a process's start time and the cgroups that it is in, or {} if the process has exited."""
     try:
         with open(f"/proc/{pid}/cgroup", encoding="utf-8", errors="replace") as file:
-            fields = stat_fields(pid)
+            fields = read_proc_stat_fields(pid)
             return {} if fields[0] in "ZX" and fields[17] == "1" else {"start": int(fields[19]), "cgroups": file.read()}
     except (OSError, IndexError):
         return {}
@@ -760,7 +760,7 @@ def boot_id() -> str:
         return file.read().strip()
 
 
-def descendants() -> list[tuple[int, int]]:
+def list_descendants() -> list[tuple[int, int]]:
     """Return the pid and process group of every descendant that is not a zombie."""
     try:
         with open(f"/proc/self/task/{os.getpid()}/children", encoding="ascii") as file:
@@ -772,7 +772,7 @@ def descendants() -> list[tuple[int, int]]:
     for name in os.listdir("/proc"):
         if name.isdigit():
             try:
-                fields = stat_fields(int(name))
+                fields = read_proc_stat_fields(int(name))
                 parents.setdefault(int(fields[1]), []).append((int(name), int(fields[2]), fields[0]))
             except (OSError, IndexError, ValueError):
                 continue
@@ -814,7 +814,7 @@ def sync_directory(directory: str) -> None:
         os.close(fd)
 
 
-def take_lock(control: str) -> bool:
+def lock_control_dir(control: str) -> bool:
     """Lock the control directory until this process exits. Return False if another process holds the lock. Raises OSError."""
     fd = os.open(os.path.join(control, "lock"), os.O_RDWR | os.O_CREAT, 0o644)
     try:
@@ -835,7 +835,7 @@ def run_specification(path: str) -> str:
     with open(path, encoding="utf-8") as file:
         spec = json.load(file)
     if (
-        not take_lock(control)
+        not lock_control_dir(control)
         or os.path.exists(os.path.join(control, "started.json"))
         or os.path.exists(os.path.join(control, "exit.json"))
     ):
@@ -850,7 +850,7 @@ def run_specification(path: str) -> str:
     for number in (signal.SIGHUP, signal.SIGINT):
         signal.signal(number, signal.SIG_IGN)
     shim = Shim(spec, control)
-    why = shim.start()
+    why = shim.start_command()
     null = os.open(os.devnull, os.O_RDWR)
     if not why:
         try:
@@ -858,14 +858,14 @@ def run_specification(path: str) -> str:
         except OSError:  # The worker has exited or stopped waiting. It will find the run through started.json.
             pass
         os.dup2(null, 1)
-        shim.loop(wakeup)
-    shim.finish(why)
+        shim.supervise_until_exit(wakeup)
+    shim.sync_results_and_record_exit(why)
     return why and f"{why}\n{shim.error_code}"
 
 
-def read_path() -> str:
+def read_spec_path() -> str:
     """Read the spec path from stdin until EOF, or return "" if stdin is empty. Slow imports are done first, while the shim is idle."""
-    verifier_class()
+    import_verifier_class()
     import_sibling("result_sync")
     ctypes.CDLL(None)
     path = b""
@@ -879,7 +879,7 @@ def read_path() -> str:
 
 def main() -> None:
     """Detach from the worker, then run the specification."""
-    path = os.path.abspath(sys.argv[1]) if sys.argv[1:] and sys.argv[1] != "-" else read_path()
+    path = os.path.abspath(sys.argv[1]) if sys.argv[1:] and sys.argv[1] != "-" else read_spec_path()
     if not path:
         return
     if os.fork():

@@ -18,11 +18,11 @@ from ..config import values as v
 from ..rpc.spark.auth_settings import auth_properties
 from ..rpc.spark.messages import Command
 from ..settings import ShuffleSettings
-from .disk.shuffle_files import is_listening
+from .disk.shuffle_files import is_service_listening
 from .files import Layout
 from .launching import java
 from .launching.launch import MODULE_OPTIONS
-from .runs import Run, ShimSpec, write_files
+from .runs import Run, ShimSpec, write_private_files
 from .supervise import describe_exit
 
 log = logging.getLogger(__name__)
@@ -40,7 +40,7 @@ class ShuffleService:
     """The supervisor of the shuffle service. At most one service runs per work directory."""
 
     def __init__(self, settings: ShuffleSettings, layout: Layout) -> None:
-        """Store the settings. Call `resume` before any other method."""
+        """Store the settings. Call `adopt_running_service` before any other method."""
         self._settings = settings
         self._auth = auth_properties(settings.auth)
         self._home = layout.control / "shuffle"
@@ -49,16 +49,16 @@ class ShuffleService:
         self._one_at_a_time = asyncio.Lock()
         self._order: ShimSpec | None = None
 
-    async def resume(self) -> None:
+    async def adopt_running_service(self) -> None:
         """Adopt the service that a previous worker started, if it is still running."""
-        last = max(self._runs(), default=0)
+        last = max(self._list_run_numbers(), default=0)
         if last:
             run = Run(self._home / str(last))
-            if await run.find() is None:
-                self._order = self._order or await asyncio.to_thread(run.order)
-                self._watch(run)
+            if await run.read_exit_or_attach() is None:
+                self._order = self._order or await asyncio.to_thread(run.read_shim_spec)
+                self._start_monitoring(run)
 
-    async def ready(self, spark_home: str, environment: Mapping[str, str], local_dirs: Sequence[str]) -> None:
+    async def ensure_running(self, spark_home: str, environment: Mapping[str, str], local_dirs: Sequence[str]) -> None:
         """Start the shuffle service if necessary, and wait until it listens.
 
         A failure is only logged. The executor that needs the service then fails to connect and reports its own error.
@@ -67,33 +67,33 @@ class ShuffleService:
             return
         async with self._one_at_a_time:
             if self._run is None:
-                await self.resume()  # An executor launch that was cancelled may already have started the service.
-            if self._order is not None and await asyncio.to_thread(self._auth_changed):
+                await self.adopt_running_service()  # An executor launch that was cancelled may already have started the service.
+            if self._order is not None and await asyncio.to_thread(self._has_auth_changed):
                 # The service was adopted from a worker with another secret or cipher, so new executors could not connect to it.
                 log.info("event=shuffle_service_stopping why=the authentication settings have changed")
                 await self.stop()
                 self._order = None
-            if self._run is None and not await is_listening(self._settings.port):
+            if self._run is None and not await is_service_listening(self._settings.port):
                 try:
-                    self._order = await asyncio.to_thread(self._prepare, spark_home, environment, local_dirs)
+                    self._order = await asyncio.to_thread(self._prepare_shim_spec, spark_home, environment, local_dirs)
                     await self._start(self._order)
                 except (OSError, java.JavaError, config_files.FileProblem) as error:
                     log.error("event=no_shuffle_service why=%s", error)
             until = time.monotonic() + START_S
-            while self._run is not None and time.monotonic() < until and not await is_listening(self._settings.port):
+            while self._run is not None and time.monotonic() < until and not await is_service_listening(self._settings.port):
                 await asyncio.sleep(POLL_S)
 
     async def stop(self) -> None:
         """Terminate the service when the worker shuts down."""
-        await self.leave()
-        last = max(self._runs(), default=0)
+        await self.stop_monitoring()
+        last = max(self._list_run_numbers(), default=0)
         run = Run(self._home / str(last))
-        if last and await run.find() is None:
+        if last and await run.read_exit_or_attach() is None:
             run.terminate()
-            await asyncio.wait({asyncio.ensure_future(run.wait())}, timeout=TERMINATE_S + 1)
+            await asyncio.wait({asyncio.ensure_future(run.wait_for_exit())}, timeout=TERMINATE_S + 1)
             run.close()
 
-    async def leave(self) -> None:
+    async def stop_monitoring(self) -> None:
         """Stop monitoring the service and leave it running."""
         if self._watching is not None:
             self._watching.cancel()
@@ -102,7 +102,7 @@ class ShuffleService:
             self._run.close()
         self._run = self._watching = None
 
-    def _auth_changed(self) -> bool:
+    def _has_auth_changed(self) -> bool:
         """Return whether the service was started with other authentication settings. An unreadable file counts as unchanged."""
         try:
             return bool(json.loads((self._home / AUTH_FILE).read_text()) != self._auth)
@@ -111,14 +111,14 @@ class ShuffleService:
         except (OSError, ValueError):
             return False
 
-    def _runs(self) -> list[int]:
+    def _list_run_numbers(self) -> list[int]:
         return [int(path.name) for path in self._home.glob("*") if path.name.isdigit()]
 
-    def _prepare(self, spark_home: str, environment: Mapping[str, str], local_dirs: Sequence[str]) -> ShimSpec:
+    def _prepare_shim_spec(self, spark_home: str, environment: Mapping[str, str], local_dirs: Sequence[str]) -> ShimSpec:
         """Return the launch spec of the service. Raises OSError, JavaError, FileProblem."""
         database = self._home / "db"  # Stores executor registrations, so that a restarted service can still serve their files.
         database.mkdir(mode=0o700, parents=True, exist_ok=True)
-        given, others = config_files.java_options(environment.get("SPARK_SHUFFLE_OPTS", ""), "SPARK_SHUFFLE_OPTS")
+        given, others = config_files.parse_java_options(environment.get("SPARK_SHUFFLE_OPTS", ""), "SPARK_SHUFFLE_OPTS")
         properties = {"spark.shuffle.service.db.enabled": "true", "spark.local.dir": str(database)} | dict(self._settings.properties)
         properties |= {name: text for name, (text, _) in given.items()} | {"spark.shuffle.service.port": str(self._settings.port)}
         properties |= self._auth
@@ -127,39 +127,39 @@ class ShuffleService:
         own = {name: text for name, text in environment.items() if name != "SPARK_EXECUTOR_DIRS"}
         own["SPARK_LOCAL_DIRS"] = ",".join(local_dirs)
         try:
-            memory = v.memory_mb(environment.get("SPARK_DAEMON_MEMORY") or "1g")
+            memory = v.parse_memory_mb(environment.get("SPARK_DAEMON_MEMORY") or "1g")
         except ValueError:
             memory = 1024
-        argv, files = java.command_line(Command(CLASS, (), java_opts=options), memory, spark_home, own, str(self._home))
-        write_files(self._home, {**files, AUTH_FILE: json.dumps(self._auth)})
+        argv, files = java.build_command_line(Command(CLASS, (), java_opts=options), memory, spark_home, own, str(self._home))
+        write_private_files(self._home, {**files, AUTH_FILE: json.dumps(self._auth)})
         return ShimSpec(argv, own, self._home, LOG_BYTES, LOG_KEEP, TERMINATE_S)
 
     async def _start(self, order: ShimSpec) -> None:
         """Remove old run directories and start the service. Raises OSError."""
-        await self.leave()
-        *ended, last = sorted((0, *self._runs()))
+        await self.stop_monitoring()
+        *ended, last = sorted((0, *self._list_run_numbers()))
         for number in ended:
             await asyncio.to_thread(shutil.rmtree, self._home / str(number), ignore_errors=True)
         run = Run(self._home / str(last + 1))
         failed = await run.start(order)
         if failed is not None:
             raise OSError(failed.error)
-        if await run.find() is None:
+        if await run.read_exit_or_attach() is None:
             log.info("event=shuffle_service_started port=%d log=%s", self._settings.port, self._home / "stderr")
-            self._watch(run)
+            self._start_monitoring(run)
 
-    def _watch(self, run: Run) -> None:
+    def _start_monitoring(self, run: Run) -> None:
         self._run = run
-        self._watching = asyncio.create_task(self._again(run), name="shuffle service")
+        self._watching = asyncio.create_task(self._restart_after_exit(run), name="shuffle service")
 
-    async def _again(self, run: Run) -> None:
+    async def _restart_after_exit(self, run: Run) -> None:
         """Restart the service after it exits, because running executors depend on it."""
-        exit_ = await run.wait()
+        exit_ = await run.wait_for_exit()
         self._run = None
         log.warning("event=shuffle_service_ended how=%r log=%s", describe_exit(exit_), self._home / "stderr")
         await asyncio.sleep(RESTART_DELAY_S)
         order = self._order
-        if order is None or await is_listening(self._settings.port):
+        if order is None or await is_service_listening(self._settings.port):
             return  # The next executor launch starts the service if it is still needed.
         self._watching = None  # `_watching` is the current task. Clear it, or `_start` below would cancel this task.
         try:

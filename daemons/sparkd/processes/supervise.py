@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from ..core.crash_loop import MAX_BACKOFF_S
-from ..core.values import exit_status
+from ..core.values import to_java_exit_status
 from . import shim
 
 UNWRITABLE = shim.UNWRITABLE  # Error code: the run could not start because of a disk write error or an unavailable launcher.
@@ -58,7 +58,7 @@ class Restart:
     message: str
 
 
-def decide(kind: Literal["driver", "executor"], supervise: bool, end: str, exit_: Exit, wait_s: float) -> FinalState | Restart:
+def decide_restart(kind: Literal["driver", "executor"], supervise: bool, end: str, exit_: Exit, wait_s: float) -> FinalState | Restart:
     """Decide whether a process that has exited is restarted or gets a final state.
 
     `end` is the reason for a kill request, or "" if there was none. `wait_s` is the current restart back-off.
@@ -74,11 +74,11 @@ def decide(kind: Literal["driver", "executor"], supervise: bool, end: str, exit_
         return FinalState("FINISHED", exit_.message)
     if supervise:
         stable = (exit_.ended_ms - exit_.started_ms) / 1000 > STABLE_RUN_S
-        return restart(0.0 if stable else wait_s, text)
+        return restart_with_backoff(0.0 if stable else wait_s, text)
     return FinalState("FAILED", text)
 
 
-def restart(wait_s: float, message: str) -> Restart:
+def restart_with_backoff(wait_s: float, message: str) -> Restart:
     """Return the decision to restart a process after the back-off `wait_s`."""
     after = min(max(FIRST_WAIT_S, wait_s), LONGEST_WAIT_S)
     return Restart(after, min(after * 2, LONGEST_WAIT_S), message)
@@ -90,5 +90,5 @@ def describe_exit(exit_: Exit) -> str:
         return exit_.error or exit_.lost
     if exit_.code is None:
         return exit_.message or "the exit status is unknown"
-    status = f"exit code {exit_status(exit_.code)}" + (f" (signal {-exit_.code})" if exit_.code < 0 else "")
+    status = f"exit code {to_java_exit_status(exit_.code)}" + (f" (signal {-exit_.code})" if exit_.code < 0 else "")
     return f"{status}; {exit_.message}" if exit_.message else status

@@ -40,7 +40,7 @@ class Verifier:
         self.unread: dict[int, bytearray] = {}
         self.verified: set[int] = set()
 
-    def ready(self, fd: int, poll: select.poll) -> None:
+    def handle_readable_socket(self, fd: int, poll: select.poll) -> None:
         """Handle a readable descriptor. Never raises. A peer that sends invalid data is disconnected."""
         if fd == self.listener.fileno():
             try:
@@ -50,7 +50,7 @@ class Verifier:
             except OSError:  # The host is out of file descriptors. The connection stays pending, so sleep to avoid a busy loop.
                 time.sleep(0.05)
                 return
-            if user_of(peer) not in (-1, os.getuid()):  # Another local user could otherwise occupy all slots and block the executor.
+            if find_peer_uid(peer) not in (-1, os.getuid()):  # Another local user could otherwise occupy all slots and block the executor.
                 peer.close()
                 return
             if len(self.peers) >= PEERS:  # Close the oldest connection that has not sent a valid request yet.
@@ -58,26 +58,26 @@ class Verifier:
                 if oldest < 0:
                     peer.close()
                     return
-                self.close(oldest, poll)
+                self.disconnect_peer(oldest, poll)
             peer.setblocking(False)
             self.peers[peer.fileno()], self.unread[peer.fileno()] = peer, bytearray()
             poll.register(peer.fileno(), select.POLLIN)
         elif fd in self.peers:
             try:
-                good = self.read(fd)
+                good = self.read_and_answer_requests(fd)
             except (OSError, IndexError, ValueError):
                 good = False
             if not good:
-                self.close(fd, poll)
+                self.disconnect_peer(fd, poll)
 
-    def close(self, fd: int, poll: select.poll) -> None:
+    def disconnect_peer(self, fd: int, poll: select.poll) -> None:
         """Disconnect one peer."""
         poll.unregister(fd)
         self.peers.pop(fd).close()
         del self.unread[fd]
         self.verified.discard(fd)
 
-    def read(self, fd: int) -> bool:
+    def read_and_answer_requests(self, fd: int) -> bool:
         """Read available bytes and respond to complete frames. Return False to disconnect. Raises OSError, IndexError, ValueError."""
         try:
             data = self.peers[fd].recv(FRAME)
@@ -94,7 +94,7 @@ class Verifier:
             frame = bytes(unread[:length])
             del unread[:length]
             if frame[8] == 3:
-                known = endpoint(frame[21:]) == b"endpoint-verifier"
+                known = parse_endpoint_name(frame[21:]) == b"endpoint-verifier"
                 body = TRUE if known else REFUSAL
                 answer = bytes((4 if known else 5,)) + frame[9:17] + len(body).to_bytes(4, "big") + body
                 answer = (8 + len(answer)).to_bytes(8, "big") + answer
@@ -107,7 +107,7 @@ class Verifier:
         return bool(data)
 
 
-def user_of(peer: socket.socket) -> int:
+def find_peer_uid(peer: socket.socket) -> int:
     """Return the uid of the peer of a loopback connection, or -1 if /proc/net does not list the connection."""
     try:
         ends = [f"{where[1]:04X}" for where in (peer.getpeername(), peer.getsockname())]
@@ -122,7 +122,7 @@ def user_of(peer: socket.socket) -> int:
     return -1
 
 
-def endpoint(request: bytes) -> bytes:
+def parse_endpoint_name(request: bytes) -> bytes:
     """Return the endpoint name in a RequestMessage. Raises IndexError, ValueError.
 
     The name follows two addresses. Each is either a 0 byte, or a 1 byte followed by a host name and an int32 port.

@@ -9,7 +9,7 @@ from . import messages as msg
 Command = fx.AcceptWorker | fx.AckJournal | fx.LaunchDriver | fx.LaunchExecutor | fx.EndProcess | fx.ForgetApplication | fx.NotifyExclusion
 
 
-def command(effect: Command, epoch: Epoch, run_as: RunAs | None = None) -> msg.FromMaster:
+def to_worker_message(effect: Command, epoch: Epoch, run_as: RunAs | None = None) -> msg.FromMaster:
     """Convert a scheduler command to the message for the worker.
 
     The message carries the leader's epoch, a number that increases with each new leader. Workers use it to reject a former leader.

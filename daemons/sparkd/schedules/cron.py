@@ -42,130 +42,134 @@ class CronError(ValueError):
 
 
 @cache
-def _zone_names() -> frozenset[str]:
+def _time_zone_names() -> frozenset[str]:
     return frozenset(resources.files("tzdata").joinpath("zones").read_text().split())
 
 
 @cache
-def load_zone(name: str) -> ZoneInfo:
+def load_time_zone(name: str) -> ZoneInfo:
     """Return a zone of the package tzdata. The host's database is not used, because it can differ between masters. Raises CronError."""
-    if name not in _zone_names():
-        example = closest_name(name[:MAX_LENGTH].title(), _zone_names()) if name else ""
+    if name not in _time_zone_names():
+        example = closest_name(name[:MAX_LENGTH].title(), _time_zone_names()) if name else ""
         raise CronError(f"The time zone {name[:MAX_LENGTH]!r} is unknown. Use a name such as {example or 'Europe/Berlin'}, or UTC")
     with resources.files("tzdata").joinpath(f"zoneinfo/{name}").open("rb") as file:
         return ZoneInfo.from_file(file, key=name)
 
 
-def normalize_zone(name: str) -> str:
+def normalize_time_zone_name(name: str) -> str:
     """Return a zone's name in its official case, or an unknown name unchanged."""
-    return next((known for known in _zone_names() if known.lower() == name.lower()), name)
+    return next((known for known in _time_zone_names() if known.lower() == name.lower()), name)
 
 
-def local_time(zone: str, unix_s: int) -> datetime:
+def to_local_time(zone: str, unix_s: int) -> datetime:
     """Return a time in a zone. Raises CronError."""
-    return datetime.fromtimestamp(unix_s, load_zone(zone))
+    return datetime.fromtimestamp(unix_s, load_time_zone(zone))
 
 
-def _invalid(cron: str, why: str) -> CronError:
+def _invalid_expression_error(cron: str, why: str) -> CronError:
     return CronError(f"The schedule {cron[:MAX_LENGTH]!r} is not valid: {why}. {_EXAMPLE}")
 
 
-def _for_cronsim(cron: str) -> str:
+def _to_cronsim_syntax(cron: str) -> str:
     # cronsim reads SUN as 0, and would reject SAT-SUN as a descending range.
     return re.sub(r"(?i)(?<!SUN)-SUN\b", "-7", ALIASES.get(cron, cron))
 
 
 # The leader asks for the occurrence after each schedule's cursor once per second.
 @lru_cache(maxsize=4096)
-def next_after(cron: str, zone: str, after_s: int) -> int:
+def next_occurrence_s(cron: str, zone: str, after_s: int) -> int:
     """Return the first occurrence that is later than `after_s`. Raises CronError."""
-    start = local_time(zone, after_s)
+    start = to_local_time(zone, after_s)
     try:
-        for candidate in CronSim(_for_cronsim(cron), start):
+        for candidate in CronSim(_to_cronsim_syntax(cron), start):
             # In the second pass of a repeated hour, cronsim first returns a time of the first pass.
             if candidate.timestamp() > after_s:
                 return int(candidate.timestamp())
     except CronSimError as error:
-        raise _invalid(cron, str(error).lower()) from None
+        raise _invalid_expression_error(cron, str(error).lower()) from None
     except (AssertionError, TypeError, ValueError):  # cronsim raises these for some malformed fields.
-        raise _invalid(cron, "a field cannot be parsed") from None
-    raise _invalid(cron, "it matches no date")
+        raise _invalid_expression_error(cron, "a field cannot be parsed") from None
+    raise _invalid_expression_error(cron, "it matches no date")
 
 
-def next_times(cron: str, zone: str, after_s: int, count: int) -> list[int]:
+def next_occurrences(cron: str, zone: str, after_s: int, count: int) -> list[int]:
     """Return the next `count` occurrences. Raises CronError."""
     times = []
     for _ in range(count):
-        after_s = next_after(cron, zone, after_s)
+        after_s = next_occurrence_s(cron, zone, after_s)
         times.append(after_s)
     return times
 
 
-def latest_due(cron: str, zone: str, cursor_s: int, now_s: int) -> int | None:
+def latest_due_occurrence_s(cron: str, zone: str, cursor_s: int, now_s: int) -> int | None:
     """Return the newest occurrence after `cursor_s` that is not after `now_s`, or None. Raises CronError.
 
     Bisection keeps the cost low after a long outage. Iterating over a year of minutes would take longer than the leader's lease.
     """
-    first_s = next_after(cron, zone, cursor_s)
+    first_s = next_occurrence_s(cron, zone, cursor_s)
     if first_s > now_s:
         return None
-    if next_after(cron, zone, first_s) > now_s:
+    if next_occurrence_s(cron, zone, first_s) > now_s:
         return first_s
     low, high = first_s, now_s
     while high - low > 1:
         middle = (low + high) // 2
-        if next_after(cron, zone, middle) <= now_s:
+        if next_occurrence_s(cron, zone, middle) <= now_s:
             low = middle
         else:
             high = middle
-    return next_after(cron, zone, low)
+    return next_occurrence_s(cron, zone, low)
 
 
-def between(cron: str, zone: str, first_s: int, last_s: int) -> Iterator[int]:
+def occurrences_in_range(cron: str, zone: str, first_s: int, last_s: int) -> Iterator[int]:
     """Yield the occurrences from `first_s` up to and including `last_s`. Raises CronError."""
     unix_s = first_s - 1
-    while (unix_s := next_after(cron, zone, unix_s)) <= last_s:
+    while (unix_s := next_occurrence_s(cron, zone, unix_s)) <= last_s:
         yield unix_s
 
 
-def date_of(cron: str, zone: str, unix_s: int) -> date:
+def occurrence_date(cron: str, zone: str, unix_s: int) -> date:
     """Return an occurrence's date. If the clocks have skipped its time, that is the date of the skipped time. Raises CronError."""
-    before, moment = (local_time(zone, second).replace(tzinfo=UTC) for second in (unix_s - 1, unix_s))
+    before, moment = (to_local_time(zone, second).replace(tzinfo=UTC) for second in (unix_s - 1, unix_s))
     before_s, moment_s = int(before.timestamp()), int(moment.timestamp())
     follows_gap = moment_s > before_s + 1
-    if follows_gap and next_after(cron, "UTC", moment_s - 1) != moment_s:
-        return local_time("UTC", min(moment_s, next_after(cron, "UTC", before_s))).date()
+    if follows_gap and next_occurrence_s(cron, "UTC", moment_s - 1) != moment_s:
+        return to_local_time("UTC", min(moment_s, next_occurrence_s(cron, "UTC", before_s))).date()
     return moment.date()
 
 
-def normalize(cron: str) -> str:
+def normalize_expression(cron: str) -> str:
     """Return an expression with single spaces between its fields, or an alias in lower case."""
     expression = " ".join(cron.split())
     return expression.lower() if expression.lower() in ALIASES else expression
 
 
-def validate(cron: str, zone: str, now_s: int) -> None:
+def validate_expression(cron: str, zone: str, now_s: int) -> None:
     """Raise CronError if an expression is malformed, misleading or impossible, or if the zone is unknown."""
     if len(cron) > MAX_LENGTH or not (cron.isascii() and cron.isprintable()):
-        raise _invalid(cron, f"it must have at most {MAX_LENGTH} printable ASCII characters")
+        raise _invalid_expression_error(cron, f"it must have at most {MAX_LENGTH} printable ASCII characters")
     fields = ALIASES.get(cron, cron).split()
     if _has_quartz_weekday(fields):
-        raise _invalid(cron, _QUARTZ_WEEKDAYS)
+        raise _invalid_expression_error(cron, _QUARTZ_WEEKDAYS)
     if len(fields) != len(_FIELD_SIZES):
-        raise _invalid(cron, "it needs five fields, which are the minute, the hour, the day of the month, the month and the weekday")
+        raise _invalid_expression_error(
+            cron, "it needs five fields, which are the minute, the hour, the day of the month, the month and the weekday"
+        )
     _, _, day, _, weekday = fields
     if "?" in cron:
-        raise _invalid(cron, "write * instead of ?")
+        raise _invalid_expression_error(cron, "write * instead of ?")
     # Cron combines two day fields with "or", or with "and" if one starts with *. Neither is usually the intention.
     if "*" not in (day, weekday):
-        raise _invalid(cron, "set either the day of the month or the weekday; for the first Monday of a month, write MON#1")
+        raise _invalid_expression_error(
+            cron, "set either the day of the month or the weekday; for the first Monday of a month, write MON#1"
+        )
     if re.search(r"(?:^|,)\w+/", weekday):  # Implementations disagree on whether MON/2 includes Sunday.
-        raise _invalid(cron, "a step in the weekday needs a range, such as MON-FRI/2")
+        raise _invalid_expression_error(cron, "a step in the weekday needs a range, such as MON-FRI/2")
     for field, size in zip(fields, _FIELD_SIZES, strict=True):
         if any(int(step) > size for step in re.findall(r"/([0-9]+)", field)):
-            raise _invalid(cron, f"the step in {field} exceeds the field's {size} values")
-    if next_after(cron, zone, now_s) > now_s + HORIZON_S:
-        raise _invalid(cron, "it matches no date in the next eight years")
+            raise _invalid_expression_error(cron, f"the step in {field} exceeds the field's {size} values")
+    if next_occurrence_s(cron, zone, now_s) > now_s + HORIZON_S:
+        raise _invalid_expression_error(cron, "it matches no date in the next eight years")
 
 
 def _has_quartz_weekday(fields: list[str]) -> bool:
@@ -182,11 +186,11 @@ def parse_occurrence(cron: str, zone: str, text: str) -> int:
     start_s, end_s = parse_period(cron, zone, text)
     if start_s == end_s:
         return start_s
-    first_s, second_s = next_times(cron, zone, start_s - 1, 2)
+    first_s, second_s = next_occurrences(cron, zone, start_s - 1, 2)
     if first_s > end_s:
         raise CronError(f"The schedule has no occurrence on {text}. Pass a full time, such as {text}T02:00")
     if second_s <= end_s:
-        example = local_time(zone, first_s).isoformat()
+        example = to_local_time(zone, first_s).isoformat()
         raise CronError(f"The schedule has several occurrences on {text}. Pass a full time, such as {example}, or {text}..{text} for all")
     return first_s
 
@@ -209,12 +213,12 @@ def _parse_date_or_time(cron: str, zone: str, text: str) -> tuple[int, int]:
     if moment is None or moment.year not in _YEARS:
         raise CronError(f"{text[:MAX_LENGTH]!r} is neither a date such as 2027-01-31 nor a time such as 2027-01-31T02:00")
     if "T" not in text.upper() and " " not in text:
-        return _start_of(cron, zone, moment.date()), _start_of(cron, zone, moment.date() + timedelta(days=1)) - 1
-    unix_s = int((moment if moment.tzinfo else moment.replace(tzinfo=load_zone(zone))).timestamp())
+        return _start_of_day_s(cron, zone, moment.date()), _start_of_day_s(cron, zone, moment.date() + timedelta(days=1)) - 1
+    unix_s = int((moment if moment.tzinfo else moment.replace(tzinfo=load_time_zone(zone))).timestamp())
     return unix_s, unix_s
 
 
-def _start_of(cron: str, zone: str, day: date) -> int:
+def _start_of_day_s(cron: str, zone: str, day: date) -> int:
     """Return the first second at which an occurrence can have this date."""
-    midnight_s = int(datetime.combine(day, time(), load_zone(zone)).timestamp())
-    return midnight_s if date_of(cron, zone, midnight_s) == day else midnight_s + 1
+    midnight_s = int(datetime.combine(day, time(), load_time_zone(zone)).timestamp())
+    return midnight_s if occurrence_date(cron, zone, midnight_s) == day else midnight_s + 1

@@ -18,18 +18,18 @@ RECENT_RESULTS = 30
 MAX_RESULTS = 60
 
 
-def missed_before(schedule: Schedule, started_s: int) -> list[Result]:
+def missed_results_before_run(schedule: Schedule, started_s: int) -> list[Result]:
     """Return one entry for the occurrences between the cursor and a run, if there are any."""
-    return _missed_between(schedule, schedule.cursor_s + 1, started_s - 1)
+    return _missed_results_in_range(schedule, schedule.cursor_s + 1, started_s - 1)
 
 
-def _missed_between(schedule: Schedule, start_s: int, end_s: int, known_s: tuple[int, ...] = ()) -> list[Result]:
+def _missed_results_in_range(schedule: Schedule, start_s: int, end_s: int, known_s: tuple[int, ...] = ()) -> list[Result]:
     """Return one entry for the occurrences and the times of `known_s` within a period, if there are any."""
     times = [unix_s for unix_s in known_s if start_s <= unix_s <= end_s]
     with contextlib.suppress(cron.CronError):  # The schedule is blocked, but its run must still be recorded.
-        newest_s = cron.latest_due(schedule.cron, schedule.time_zone, start_s - 1, end_s)
+        newest_s = cron.latest_due_occurrence_s(schedule.cron, schedule.time_zone, start_s - 1, end_s)
         if newest_s is not None:
-            times += (cron.next_after(schedule.cron, schedule.time_zone, start_s - 1), newest_s)
+            times += (cron.next_occurrence_s(schedule.cron, schedule.time_zone, start_s - 1), newest_s)
     if not times:
         return []
     first_s, last_s = min(times), max(times)
@@ -40,27 +40,27 @@ def add_manual_run(schedule: Schedule, scheduled_s: int, driver_id: str, request
     """Add a run of `sparkd schedule run`, unless a repeated request has already added it. The cursor does not change."""
     if any(result.driver_id == driver_id for result in schedule.results):
         return schedule
-    results = tuple(part for result in schedule.results for part in _split_at(schedule, result, scheduled_s))
-    return add(replace(schedule, results=results), Result(scheduled_s, "", driver_id, manual=True, request=request))
+    results = tuple(part for result in schedule.results for part in _split_missed_range(schedule, result, scheduled_s))
+    return append_results(replace(schedule, results=results), Result(scheduled_s, "", driver_id, manual=True, request=request))
 
 
-def _split_at(schedule: Schedule, result: Result, scheduled_s: int) -> list[Result]:
+def _split_missed_range(schedule: Schedule, result: Result, scheduled_s: int) -> list[Result]:
     """Give one time of a range of missed occurrences its own entry, so that a run for that time repairs only that entry."""
     if result.first_s is None or not result.first_s <= scheduled_s <= result.scheduled_s:
         return [result]
     ends = (result.first_s, result.scheduled_s)  # These times are no occurrences if the expression has changed since.
     return [
-        *_missed_between(schedule, result.first_s, scheduled_s - 1, ends),
-        *_missed_between(schedule, scheduled_s, scheduled_s, ends),
-        *_missed_between(schedule, scheduled_s + 1, result.scheduled_s, ends),
+        *_missed_results_in_range(schedule, result.first_s, scheduled_s - 1, ends),
+        *_missed_results_in_range(schedule, scheduled_s, scheduled_s, ends),
+        *_missed_results_in_range(schedule, scheduled_s + 1, result.scheduled_s, ends),
     ]
 
 
-def add(schedule: Schedule, *added: Result) -> Schedule:
+def append_results(schedule: Schedule, *added: Result) -> Schedule:
     """Append results, and drop the oldest. Many runs for past dates must not hide a failure or the result of the last occurrence."""
     schedule = replace(schedule, results=(*schedule.results, *added))
-    kept = {*schedule.results[-RECENT_RESULTS:], _last_ended_occurrence(schedule), last_outcome(schedule)} - {None}
-    older_failures = [result for result in failures(schedule) if result not in kept]
+    kept = {*schedule.results[-RECENT_RESULTS:], _last_ended_occurrence(schedule), last_occurrence_result(schedule)} - {None}
+    older_failures = [result for result in unresolved_failures(schedule) if result not in kept]
     forgotten = older_failures[: max(0, len(older_failures) + len(kept) - MAX_RESULTS)]
     kept.update(older_failures[len(forgotten) :])
     if forgotten:
@@ -68,68 +68,74 @@ def add(schedule: Schedule, *added: Result) -> Schedule:
     return replace(schedule, results=tuple(result for result in schedule.results if result in kept))
 
 
-def move_to_zone(schedule: Schedule, zone: str) -> Schedule:
+def convert_to_time_zone(schedule: Schedule, zone: str) -> Schedule:
     """Return a schedule in another time zone, whose past and queued runs keep their dates and their times of day."""
     if zone == schedule.time_zone:
         return schedule
 
-    def move(unix_s: int) -> int:
-        return int(cron.local_time(schedule.time_zone, unix_s).replace(tzinfo=cron.load_zone(zone)).timestamp())
+    def convert_time_to_zone(unix_s: int) -> int:
+        return int(cron.to_local_time(schedule.time_zone, unix_s).replace(tzinfo=cron.load_time_zone(zone)).timestamp())
 
-    def move_result(result: Result) -> Result:
-        return replace(result, scheduled_s=move(result.scheduled_s), first_s=result.first_s and move(result.first_s))
+    def convert_result_to_zone(result: Result) -> Result:
+        return replace(
+            result, scheduled_s=convert_time_to_zone(result.scheduled_s), first_s=result.first_s and convert_time_to_zone(result.first_s)
+        )
 
     try:
         return replace(
             schedule,
             time_zone=zone,
-            results=tuple(map(move_result, schedule.results)),
-            outbox=tuple(map(move_result, schedule.outbox)),
-            forgotten_s=schedule.forgotten_s and move(schedule.forgotten_s),
-            backfills=tuple(replace(backfill, times_s=tuple(map(move, backfill.times_s))) for backfill in schedule.backfills),
+            results=tuple(map(convert_result_to_zone, schedule.results)),
+            outbox=tuple(map(convert_result_to_zone, schedule.outbox)),
+            forgotten_s=schedule.forgotten_s and convert_time_to_zone(schedule.forgotten_s),
+            backfills=tuple(
+                replace(backfill, times_s=tuple(map(convert_time_to_zone, backfill.times_s))) for backfill in schedule.backfills
+            ),
         )
     except cron.CronError:  # A deployment replaces a zone that this leader does not have.
         return schedule
 
 
-def update(schedule: Schedule, cluster: Cluster) -> Schedule:
+def update_results_from_drivers(schedule: Schedule, cluster: Cluster) -> Schedule:
     """Return a schedule with what the drivers of its active runs show."""
-    results = tuple(result if result.state else _with_driver(result, cluster) for result in schedule.results)
+    results = tuple(result if result.state else _update_result_from_driver(result, cluster) for result in schedule.results)
     if results == schedule.results:
         return schedule
     successes = [result.ended_ms or 0 for result in results if result.state == DriverState.FINISHED]
     return replace(schedule, results=results, last_success_ms=max(successes, default=schedule.last_success_ms))
 
 
-def _with_driver(result: Result, cluster: Cluster) -> Result:
-    driver = cluster.driver(result.driver_id)
+def _update_result_from_driver(result: Result, cluster: Cluster) -> Result:
+    driver = cluster.find_driver(result.driver_id)
     if driver is None:
         return replace(result, state=DriverState.UNKNOWN.value)
-    result = replace(result, version=result.version or submission.version(driver.description.environment, driver.description.uploads))
-    if not driver.state.final:
+    result = replace(
+        result, version=result.version or submission.code_version_label(driver.description.environment, driver.description.uploads)
+    )
+    if not driver.state.is_final:
         return result
     return replace(
         result,
         state=driver.state.value,
         ended_ms=driver.ended_ms,
         duration_ms=max(0, driver.ended_ms - driver.submitted_ms),
-        driver_memory=_driver_memory(driver, cluster),
-        executor_memory=_executor_memory(driver, cluster),
+        driver_memory=_driver_peak_memory(driver, cluster),
+        executor_memory=_executor_peak_memory(driver, cluster),
     )
 
 
-def _driver_memory(driver: Driver, cluster: Cluster) -> Peak | None:
-    usage = measurements.of_driver(cluster.workers, driver)
+def _driver_peak_memory(driver: Driver, cluster: Cluster) -> Peak | None:
+    usage = measurements.driver_usage(cluster.workers, driver)
     return Peak(usage.peak_memory_mb, driver.description.memory_mb) if usage and usage.peak_memory_mb else None
 
 
-def _executor_memory(driver: Driver, cluster: Cluster) -> Peak | None:
-    applications = cluster.applications_of(driver.id)
-    usage = measurements.of_application(cluster.workers, applications[-1]) if applications else None
-    return Peak(usage.peak_memory_mb, measurements.executor_limit_mb(applications[-1])) if usage and usage.peak_memory_mb else None
+def _executor_peak_memory(driver: Driver, cluster: Cluster) -> Peak | None:
+    applications = cluster.applications_of_driver(driver.id)
+    usage = measurements.application_usage(cluster.workers, applications[-1]) if applications else None
+    return Peak(usage.peak_memory_mb, measurements.executor_memory_limit_mb(applications[-1])) if usage and usage.peak_memory_mb else None
 
 
-def failures(schedule: Schedule) -> list[Result]:
+def unresolved_failures(schedule: Schedule) -> list[Result]:
     """Return the results of the times whose newest ended run did not succeed, or that were missed, in order of time."""
     newest = {result.scheduled_s: result for result in schedule.results if result.state}
     return [result for _, result in sorted(newest.items()) if result.state != DriverState.FINISHED]
@@ -137,16 +143,16 @@ def failures(schedule: Schedule) -> list[Result]:
 
 def current_failure(schedule: Schedule, now_s: int) -> Result | None:
     """Return the failure that makes a schedule unhealthy: its last occurrence, or else a past time without a later success."""
-    outcome = last_outcome(schedule)
+    outcome = last_occurrence_result(schedule)
     if outcome is not None and outcome.state != DriverState.FINISHED:
         return outcome
-    past = [result for result in failures(schedule) if result.scheduled_s <= now_s]
+    past = [result for result in unresolved_failures(schedule) if result.scheduled_s <= now_s]
     if not past or any(result.state == DriverState.FINISHED and result.scheduled_s > past[-1].scheduled_s for result in schedule.results):
         return None
     return past[-1]
 
 
-def last_outcome(schedule: Schedule) -> Result | None:
+def last_occurrence_result(schedule: Schedule) -> Result | None:
     """Return the result of the newest occurrence that has ended or was missed. A manual run for that time replaces the result."""
     occurrence = _last_ended_occurrence(schedule)
     if occurrence is None:

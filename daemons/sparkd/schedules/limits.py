@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 
-from ..core.limits import MAX_STORE_BYTES_KEY, record_size
+from ..core.limits import MAX_STORE_BYTES_KEY, record_size_bytes
 from ..core.schedule_records import Schedule
-from ..core.uploads import size_text
+from ..core.uploads import format_byte_size
 from ..settings import UploadSettings
 
 MAX_SCHEDULES = 200
@@ -22,35 +22,37 @@ STATE_SHARE = 0.5
 GROWTH_RESERVE_BYTES = 32 * 1024
 
 
-def pinned_files(schedules: Iterable[Schedule]) -> dict[str, int]:
+def referenced_file_sizes(schedules: Iterable[Schedule]) -> dict[str, int]:
     """Return the size of each file that these schedules use, by hash."""
     files: dict[str, int] = {}
     for schedule in schedules:
-        files |= schedule.files
+        files |= schedule.upload_sizes_by_hash
     return files
 
 
-def problem(schedule: Schedule, existing: Mapping[str, Schedule], store: UploadSettings, user_share_bytes: int, state_bytes: int) -> str:
+def validate_schedule_limits(
+    schedule: Schedule, existing: Mapping[str, Schedule], store: UploadSettings, user_share_bytes: int, state_bytes: int
+) -> str:
     """Return which limit a new or updated schedule would exceed, or "". `state_bytes` is the limit of the state store."""
-    if why := _submission_problem(schedule):
+    if why := _validate_submission_size(schedule):
         return why
     schedules = {**existing, schedule.name: schedule}.values()
     if len(schedules) > MAX_SCHEDULES:
         return f"The cluster already has {MAX_SCHEDULES} schedules, which is the limit. Delete a schedule with `sparkd schedule delete`."
-    if why := state_problem(schedule, existing, state_bytes):
+    if why := validate_state_store_usage(schedule, existing, state_bytes):
         return why
-    files = pinned_files(schedules)
+    files = referenced_file_sizes(schedules)
     if len(files) > MAX_FILES:
         return f"All schedules together may have {MAX_FILES} uploads. Put the files in a directory, and pass it as --working-dir."
-    if why := _size_problem("all schedules", files, store.max_store_bytes):
+    if why := _validate_total_file_size("all schedules", files, store.max_store_bytes):
         return why
     if not schedule.owner:
         return ""
-    owned_files = pinned_files(other for other in schedules if other.owner == schedule.owner)
-    return _size_problem(f"{schedule.owner}'s schedules", owned_files, user_share_bytes)
+    owned_files = referenced_file_sizes(other for other in schedules if other.owner == schedule.owner)
+    return _validate_total_file_size(f"{schedule.owner}'s schedules", owned_files, user_share_bytes)
 
 
-def _submission_problem(schedule: Schedule) -> str:
+def _validate_submission_size(schedule: Schedule) -> str:
     size = len(json.dumps(schedule.submission))
     if size <= MAX_SUBMISSION_BYTES:
         return ""
@@ -62,7 +64,7 @@ def _submission_problem(schedule: Schedule) -> str:
     return f"{excess} Put large arguments in a file."
 
 
-def reserved_bytes(schedule: Schedule) -> int:
+def reserved_state_store_bytes(schedule: Schedule) -> int:
     """Return a schedule's space in the state store: its record without the history, and the reserve for growth.
 
     The result does not grow when the schedule runs, so runs never cause the rejection of a deployment.
@@ -70,15 +72,15 @@ def reserved_bytes(schedule: Schedule) -> int:
     deployed = Schedule(
         schedule.name, schedule.cron, schedule.time_zone, schedule.submission, uploads=schedule.uploads, backfills=schedule.backfills
     )
-    return record_size(deployed) + GROWTH_RESERVE_BYTES
+    return record_size_bytes(deployed) + GROWTH_RESERVE_BYTES
 
 
-def state_problem(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
+def validate_state_store_usage(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
     """Return why a changed schedule would take too much of the state store, or ""."""
-    size, previous = reserved_bytes(schedule), existing.get(schedule.name)
-    if previous is not None and size <= reserved_bytes(previous):
+    size, previous = reserved_state_store_bytes(schedule), existing.get(schedule.name)
+    if previous is not None and size <= reserved_state_store_bytes(previous):
         return ""  # A user must be able to update and shrink a schedule after the limit was lowered.
-    others = sum(reserved_bytes(other) for other in existing.values() if other.name != schedule.name)
+    others = sum(reserved_state_store_bytes(other) for other in existing.values() if other.name != schedule.name)
     limit = int(state_bytes * STATE_SHARE)
     if size + others <= limit:
         return ""
@@ -88,11 +90,11 @@ def state_problem(schedule: Schedule, existing: Mapping[str, Schedule], state_by
     )
 
 
-def _size_problem(subject: str, files: Mapping[str, int], capacity: int) -> str:
+def _validate_total_file_size(subject: str, files: Mapping[str, int], capacity: int) -> str:
     size, limit = sum(files.values()), int(capacity * PINNED_SHARE)
     if size <= limit:
         return ""
     return (
-        f"The files of {subject} would have {size_text(size)}, but the limit is {size_text(limit)}. "
+        f"The files of {subject} would have {format_byte_size(size)}, but the limit is {format_byte_size(limit)}. "
         "Delete a schedule, or raise spark.sparkd.uploads.maxStoreSize on the masters."
     )

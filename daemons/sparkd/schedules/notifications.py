@@ -11,12 +11,12 @@ from urllib.parse import urlencode
 from ..core import diagnosis, executor_failures
 from ..core.cluster import Cluster
 from ..core.entities import Driver
-from ..core.schedule_records import Result, Schedule, name_problem
+from ..core.schedule_records import Result, Schedule, validate_schedule_name
 from ..core.states import DriverState
 from ..core.values import Json
-from ..shared.secret_keys import REDACTED, is_commonplace, is_redacted, leading_arguments, redact, redact_arguments, secrets_in
-from .history import MISSED, move_to_zone
-from .status import format_time
+from ..shared.secret_keys import REDACTED, find_secrets, is_harmless_value, is_redacted_name, redact, redact_arguments, truncate_arguments
+from .history import MISSED, convert_to_time_zone
+from .status import format_time_in_schedule_zone
 
 #: The number of undelivered notifications that a schedule keeps. Older notifications are dropped.
 MAX_OUTBOX = 30
@@ -32,9 +32,9 @@ INVALID_NAME = "--notify takes the name of a URL in spark_notification_urls, suc
 _LOOKALIKES = str.maketrans("<>`", "\N{SINGLE LEFT-POINTING ANGLE QUOTATION MARK}\N{SINGLE RIGHT-POINTING ANGLE QUOTATION MARK}'")
 
 
-def destination_problem(name: str, known: Mapping[str, str]) -> str:
+def validate_destination(name: str, known: Mapping[str, str]) -> str:
     """Return why a schedule cannot notify a name, or ""."""
-    if name_problem(name):
+    if validate_schedule_name(name):
         return INVALID_NAME
     if name in known:
         return ""
@@ -47,7 +47,7 @@ def destination_problem(name: str, known: Mapping[str, str]) -> str:
 # The outbox
 
 
-def fill_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
+def add_failures_to_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
     """Add the failed and missed runs that the stored record lacks to the outbox. A schedule that notifies no URL has no outbox.
 
     A killed run also counts, because its date is not processed, and the client that killed the run may not be its owner.
@@ -57,12 +57,12 @@ def fill_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
     if stored is None or stored.results == changed.results:
         return changed
     failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED)]
-    stored_results = move_to_zone(stored, changed.time_zone).results
-    added = [result for result in failed if not any(_includes(known, result) for known in stored_results)]
+    stored_results = convert_to_time_zone(stored, changed.time_zone).results
+    added = [result for result in failed if not any(_is_result_already_recorded(known, result) for known in stored_results)]
     return replace(changed, outbox=(*changed.outbox, *added)[-MAX_OUTBOX:])
 
 
-def _includes(known: Result, result: Result) -> bool:
+def _is_result_already_recorded(known: Result, result: Result) -> bool:
     """Return whether a stored entry already has a result. A manual run splits a range of missed occurrences into several entries."""
     first_s = known.scheduled_s if known.first_s is None else known.first_s
     return bool(known.state) and known.driver_id == result.driver_id and first_s <= result.scheduled_s <= known.scheduled_s
@@ -81,54 +81,56 @@ def retry_delay_s(failures: int) -> float:
 # The cause
 
 
-def shows_stderr(schedule: Schedule, driver: Driver) -> bool:
+def may_quote_stderr(schedule: Schedule, driver: Driver) -> bool:
     """Return whether a cause may quote a run's stderr. After a deployment, the values that the run received are no longer known."""
     return driver.state is DriverState.FAILED and driver.submitted_ms >= schedule.deployed_ms
 
 
-def describe_cause(result: Result, cluster: Cluster, stderr_cause: str, exception: str) -> str:
+def describe_failure_cause(result: Result, cluster: Cluster, stderr_cause: str, exception: str) -> str:
     """Return the unredacted cause of a result. The last two arguments come from the driver's stderr, and may be empty."""
     if result.state == MISSED:
         return "No run was started in time, for example because the previous run was still active or the cluster had no leader."
-    driver = cluster.driver(result.driver_id)
+    driver = cluster.find_driver(result.driver_id)
     if driver is None:
         return "The cause is unknown, because the driver is no longer in the cluster's history."
-    applications = cluster.applications_of(driver.id)
+    applications = cluster.applications_of_driver(driver.id)
     lines = [
         f"killed by {driver.killed_by}" if driver.killed_by else driver.message,
-        *diagnosis.combine(executor_failures.of_driver(driver, applications), stderr_cause, cluster.heaps_mb(driver, applications)),
+        *diagnosis.combine_failure_messages(
+            executor_failures.last_failure_for_driver(driver, applications), stderr_cause, cluster.job_heap_sizes_mb(driver, applications)
+        ),
         exception,
     ]
     return "\n".join(filter(None, lines))
 
 
-def redact_cause(cause: str, submission: Mapping[str, Json], run_arguments: Sequence[str] = ()) -> str:
+def redact_failure_cause(cause: str, submission: Mapping[str, Json], run_arguments: Sequence[str] = ()) -> str:
     """Hide a submission's variables and secrets in a cause, and shorten the cause. `run_arguments` includes those of a backfill."""
     # The values are replaced before the text is shortened, because a truncated value would no longer match.
-    forms = {form for value in _private_values(submission, run_arguments) for form in _printed_forms(value)}
+    forms = {form for value in _values_to_redact(submission, run_arguments) for form in _printed_forms_of_value(value)}
     for form in sorted(forms, key=len, reverse=True):
         cause = cause.replace(form, "\0")
-    (cause,) = leading_arguments([cause], MAX_CAUSE)
+    (cause,) = truncate_arguments([cause], MAX_CAUSE)
     return redact(cause.replace("\0", REDACTED))[: MAX_CAUSE + 1]
 
 
-def _private_values(submission: Mapping[str, Json], run_arguments: Sequence[str]) -> Iterator[str]:
+def _values_to_redact(submission: Mapping[str, Json], run_arguments: Sequence[str]) -> Iterator[str]:
     """Yield the values of a submission's variables, and the secrets in its properties and arguments."""
     properties = submission.get("properties", {})
     executor_variables = {key: value for key, value in properties.items() if key.startswith("spark.executorEnv.")}
     for name, value in {**submission.get("environment", {}), **executor_variables}.items():
-        if is_redacted(name) or (len(value) >= MIN_REDACTED_LENGTH and not is_commonplace(value)):
+        if is_redacted_name(name) or (len(value) >= MIN_REDACTED_LENGTH and not is_harmless_value(value)):
             yield value
-        yield from secrets_in(name, value)
-    yield from secrets_in("", properties)
+        yield from find_secrets(name, value)
+    yield from find_secrets("", properties)
     for arguments in (run_arguments, *(submission.get(field, ()) for field in ("argv", "arguments", "java_options"))):
         for argument, shown in zip(arguments, redact_arguments(arguments), strict=True):
             if shown == REDACTED:
                 yield argument
-            yield from secrets_in("", argument)
+            yield from find_secrets("", argument)
 
 
-def _printed_forms(value: str) -> set[str]:
+def _printed_forms_of_value(value: str) -> set[str]:
     """Return the texts in which an exception can show a value. Only the first line of an exception is quoted."""
     lines = [line.strip() for line in value.splitlines() if len(line.strip()) >= MIN_REDACTED_LENGTH]
     return {value, repr(value)[1:-1], json.dumps(value)[1:-1], *lines} - {""}
@@ -147,12 +149,12 @@ class Site:
 
 def build_message(schedule: Schedule, result: Result, cause: str, has_driver_page: bool, site: Site) -> dict[str, Json]:
     """Return the body of a notification. Slack displays `blocks`, Mattermost displays `text`, and other programs read `run`."""
-    time = format_time(schedule, result.scheduled_s)
-    first_missed_time = None if result.first_s is None else format_time(schedule, result.first_s)
+    time = format_time_in_schedule_zone(schedule, result.scheduled_s)
+    first_missed_time = None if result.first_s is None else format_time_in_schedule_zone(schedule, result.first_s)
     page = f"/driver/?{urlencode({'driverId': result.driver_id})}" if has_driver_page else f"/schedule/?name={schedule.name}"
     urls = [web_ui + page for web_ui in site.web_uis]
     runs = f"runs from {first_missed_time} to {time}" if first_missed_time else f"{'manual run' if result.manual else 'run'} for {time}"
-    summary = _as_plain_text(f"{result.state}: {schedule.name} on the cluster {site.cluster_name}, {runs}\n{cause}".strip())
+    summary = _to_plain_text(f"{result.state}: {schedule.name} on the cluster {site.cluster_name}, {runs}\n{cause}".strip())
     links = _format_links(urls, "Open the run" if has_driver_page else "Open the schedule")
     return {
         "text": f"```\n{summary}\n```\n{links}",
@@ -175,7 +177,7 @@ def build_message(schedule: Schedule, result: Result, cause: str, has_driver_pag
     }
 
 
-def _as_plain_text(text: str) -> str:
+def _to_plain_text(text: str) -> str:
     return re.sub(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]", " ", text).translate(_LOOKALIKES)
 
 

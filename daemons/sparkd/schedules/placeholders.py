@@ -23,11 +23,11 @@ _DIRECTIVES = {"date": frozenset("YymdjFGVuwUWaAbB"), "time": frozenset("YymdjFG
 _TYPO_SIMILARITY = 0.85
 
 
-def problem(arguments: Iterable[str]) -> str:
+def validate_placeholders(arguments: Iterable[str]) -> str:
     """Return why a text that is meant as a placeholder is invalid, or ""."""
     for argument in arguments:
         for candidate in _CANDIDATE.finditer(argument):
-            if _resembles_placeholder(candidate["name"]) and (why := _candidate_problem(candidate)):
+            if _resembles_placeholder(candidate["name"]) and (why := _validate_placeholder_syntax(candidate)):
                 return f"the placeholder {candidate[0][:80]} {why}"
     return ""
 
@@ -41,14 +41,14 @@ def _resembles_placeholder(name: str) -> bool:
     return bool(get_close_matches(letters, ("scheduleddate", "scheduledtime"), cutoff=_TYPO_SIMILARITY))
 
 
-def _candidate_problem(candidate: re.Match[str]) -> str:
+def _validate_placeholder_syntax(candidate: re.Match[str]) -> str:
     placeholder = _PLACEHOLDER.match(candidate[0])
     if placeholder is None:
         return "is unknown; use {scheduled_date}, {scheduled_time}, or a form such as {scheduled_date-1:%Y%m%d} for the previous day"
-    return _format_problem(placeholder)
+    return _validate_date_format(placeholder)
 
 
-def _format_problem(placeholder: re.Match[str]) -> str:
+def _validate_date_format(placeholder: re.Match[str]) -> str:
     if placeholder["format"] is None:
         return ""
     directives = set(_DIRECTIVE.findall(placeholder["format"]))
@@ -58,35 +58,35 @@ def _format_problem(placeholder: re.Match[str]) -> str:
     return ""
 
 
-def occurs_in(text: str) -> bool:
+def contains_placeholder(text: str) -> bool:
     """Return whether a text contains a placeholder."""
     return _PLACEHOLDER.search(text) is not None
 
 
-def arguments_of(submission: Mapping[str, Json]) -> list[str]:
+def submission_arguments(submission: Mapping[str, Json]) -> list[str]:
     """Return the texts of a submission that may have placeholders."""
     return [str(argument) for field in ("argv", "arguments") for argument in submission.get(field, ())]
 
 
-def marked(submission: Mapping[str, Json]) -> dict[str, Json]:
+def with_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
     """Return a submission that has FORMATS_FIELD if, and only if, a placeholder in its arguments has an offset or a format."""
-    arguments = " ".join(arguments_of(submission))
+    arguments = " ".join(submission_arguments(submission))
     has_formats = any(match["days"] or match["format"] for match in _PLACEHOLDER.finditer(arguments))
-    return {**submission, FORMATS_FIELD: True} if has_formats else unmarked(submission)
+    return {**submission, FORMATS_FIELD: True} if has_formats else without_date_formats_flag(submission)
 
 
-def unmarked(submission: Mapping[str, Json]) -> dict[str, Json]:
+def without_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
     """Return a submission without FORMATS_FIELD, which is not a part of a driver's description."""
     return {name: value for name, value in submission.items() if name != FORMATS_FIELD}
 
 
-def fill(arguments: Iterable[str], day: date, moment: datetime) -> tuple[str, ...]:
+def fill_placeholders(arguments: Iterable[str], day: date, moment: datetime) -> tuple[str, ...]:
     """Return the arguments of the run for a date and a time. An offset counts calendar days, and keeps the time of day."""
 
-    def format_value(placeholder: re.Match[str]) -> str:
-        if _format_problem(placeholder):  # Stored by 0.7.0: the leader accepted any format, and passed it as text.
+    def format_placeholder_value(placeholder: re.Match[str]) -> str:
+        if _validate_date_format(placeholder):  # Stored by 0.7.0: the leader accepted any format, and passed it as text.
             return placeholder[0]
         value = (day if placeholder["kind"] == "date" else moment) + timedelta(days=int(placeholder["days"] or 0))
         return value.strftime(placeholder["format"]) if placeholder["format"] else value.isoformat()
 
-    return tuple(_PLACEHOLDER.sub(format_value, argument) for argument in arguments)
+    return tuple(_PLACEHOLDER.sub(format_placeholder_value, argument) for argument in arguments)

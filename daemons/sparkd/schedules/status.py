@@ -119,16 +119,16 @@ class Status:
     runs: tuple[Run, ...]
 
 
-def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: FileCopies) -> Status:
+def build_schedule_status(schedule: Schedule, context: Context, wait: Wait | None, copies: FileCopies) -> Status:
     """Return the status of a synchronized schedule."""
-    blocker = rules.blocker(schedule, context)
+    blocker = rules.find_schedule_blocker(schedule, context)
     is_active = not schedule.paused and not blocker
-    upcoming = _next_times(schedule, context) if is_active else []
-    due_s = rules.due(schedule, context)
+    upcoming = _upcoming_run_times(schedule, context) if is_active else []
+    due_s = rules.due_occurrence_s(schedule, context)
     problems = (*_find_problems(schedule, context, wait, copies), *_check_notifications(schedule, context))
     runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
     environment = schedule.submission.get("environment", {})
-    failures = history.failures(schedule)
+    failures = history.unresolved_failures(schedule)
     current = None if schedule.paused or blocker else history.current_failure(schedule, context.now_s)
     return Status(
         name=schedule.name,
@@ -138,21 +138,21 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         cron=schedule.cron,
         time_zone=schedule.time_zone,
         options={name: schedule.submission[name] for name in job_options.TYPES if name in schedule.submission},
-        commit=submission.commit(environment),
-        digest=submission.digest(schedule.uploads),
-        version=submission.version(environment, schedule.uploads),
+        commit=submission.git_commit(environment),
+        digest=submission.uploads_digest(schedule.uploads),
+        version=submission.code_version_label(environment, schedule.uploads),
         notify=schedule.notify,
         state="PAUSED" if schedule.paused else "BLOCKED" if blocker else "ACTIVE",
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
         problems=problems,
-        notes=() if failures == [current] else _note_failures(schedule, failures),
+        notes=() if failures == [current] else _summarize_failures(schedule, failures),
         failures=tuple(_describe_run(schedule, result, context) for result in failures),
         current_failure=_describe_run(schedule, current, context) if current else None,
         backfills=tuple(_describe_backfill(schedule, backfill) for backfill in schedule.backfills),
-        due_time=None if due_s is None else format_time(schedule, due_s),
+        due_time=None if due_s is None else format_time_in_schedule_zone(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
-        next_times=tuple(format_time(schedule, unix_s) for unix_s in upcoming),
+        next_times=tuple(format_time_in_schedule_zone(schedule, unix_s) for unix_s in upcoming),
         last_success_ms=schedule.last_success_ms,
         last_run=runs[0] if runs else None,
         runs=runs,
@@ -164,43 +164,43 @@ def describe_change(previous: Schedule | None, changed: Schedule, status: Status
     if previous is None or previous.removed_owner:
         return Change(status, None, warning.strip())
     if previous.backfills and not changed.backfills:
-        next_time = format_time(previous, previous.backfills[0].times_s[0])
+        next_time = format_time_in_schedule_zone(previous, previous.backfills[0].times_s[0])
         warning = f"The queued runs from {next_time} on were cancelled, because they were queued before the block. {warning.strip()}"
-    omitted_s = rules.newest_omitted(previous, changed)
-    omitted_time = None if omitted_s is None else format_time(previous, omitted_s)
-    return Change(status, omitted_time, warning.strip(), submission.differences(previous, changed))
+    omitted_s = rules.newest_skipped_occurrence_s(previous, changed)
+    omitted_time = None if omitted_s is None else format_time_in_schedule_zone(previous, omitted_s)
+    return Change(status, omitted_time, warning.strip(), submission.diff_settings(previous, changed))
 
 
-def format_time(schedule: Schedule, unix_s: int) -> str:
+def format_time_in_schedule_zone(schedule: Schedule, unix_s: int) -> str:
     """Return a time in the schedule's zone, or in UTC if the leader does not know that zone."""
-    return _format_in_zone(schedule.time_zone, unix_s)
+    return _format_time_in_zone(schedule.time_zone, unix_s)
 
 
-def _format_in_zone(zone: str, unix_s: int) -> str:
+def _format_time_in_zone(zone: str, unix_s: int) -> str:
     try:
-        return cron.local_time(zone, unix_s).isoformat()
+        return cron.to_local_time(zone, unix_s).isoformat()
     except cron.CronError:
         return datetime.fromtimestamp(unix_s, UTC).isoformat()
 
 
-def _next_times(schedule: Schedule, context: Context) -> list[int]:
+def _upcoming_run_times(schedule: Schedule, context: Context) -> list[int]:
     # Starting at the cursor gives the same result unless an occurrence is due, and the cache then has that result.
-    is_due = cron.next_after(schedule.cron, schedule.time_zone, schedule.cursor_s) <= context.now_s
-    return cron.next_times(schedule.cron, schedule.time_zone, context.now_s if is_due else schedule.cursor_s, NEXT_TIMES)
+    is_due = cron.next_occurrence_s(schedule.cron, schedule.time_zone, schedule.cursor_s) <= context.now_s
+    return cron.next_occurrences(schedule.cron, schedule.time_zone, context.now_s if is_due else schedule.cursor_s, NEXT_TIMES)
 
 
 def _describe_run(schedule: Schedule, result: Result, context: Context) -> Run:
-    return _build_run(schedule.time_zone, result, result.state or context.cluster.drivers[result.driver_id].state.value)
+    return _build_run_status(schedule.time_zone, result, result.state or context.cluster.drivers[result.driver_id].state.value)
 
 
 # Each refresh of the web UI and each scrape of the metrics describes the histories of all schedules, which rarely change.
 @functools.lru_cache(maxsize=limits.MAX_SCHEDULES * history.MAX_RESULTS)
-def _build_run(zone: str, result: Result, state: str) -> Run:
+def _build_run_status(zone: str, result: Result, state: str) -> Run:
     return Run(
-        scheduled_time=_format_in_zone(zone, result.scheduled_s),
+        scheduled_time=_format_time_in_zone(zone, result.scheduled_s),
         state=state,
         driver_id=result.driver_id,
-        first_missed_time=None if result.first_s is None else _format_in_zone(zone, result.first_s),
+        first_missed_time=None if result.first_s is None else _format_time_in_zone(zone, result.first_s),
         manual=result.manual,
         ended_ms=result.ended_ms,
         request=result.request,
@@ -215,27 +215,27 @@ def _describe_backfill(schedule: Schedule, backfill: Backfill) -> QueuedRuns:
     return QueuedRuns(
         request=backfill.id,
         submitted_by=backfill.submitted_by,
-        next_time=format_time(schedule, backfill.times_s[0]),
-        last_time=format_time(schedule, backfill.times_s[-1]),
+        next_time=format_time_in_schedule_zone(schedule, backfill.times_s[0]),
+        last_time=format_time_in_schedule_zone(schedule, backfill.times_s[-1]),
         started=backfill.started,
         queued=len(backfill.times_s),
     )
 
 
-def _note_failures(schedule: Schedule, failures: list[Result]) -> tuple[str, ...]:
+def _summarize_failures(schedule: Schedule, failures: list[Result]) -> tuple[str, ...]:
     """Return a sentence that lists the failures, if there are any."""
     if not failures:
         return ()
     times = []
     for result in failures[-NOTED_FAILURES:]:
-        start = "" if result.first_s is None else f"{format_time(schedule, result.first_s)} to "
-        times.append(f"{start}{format_time(schedule, result.scheduled_s)} ({result.state})")
+        start = "" if result.first_s is None else f"{format_time_in_schedule_zone(schedule, result.first_s)} to "
+        times.append(f"{start}{format_time_in_schedule_zone(schedule, result.scheduled_s)} ({result.state})")
     omitted = f" and {len(failures) - len(times)} earlier times" if len(failures) > len(times) else ""
     fix = f"to repeat these runs, run `sparkd schedule run {schedule.name} --failed`"
     return (f"the schedule {schedule.name} has no successful run for {', '.join(times)}{omitted}; {fix}",)
 
 
-def _unlaunched_occurrence(schedule: Schedule, context: Context) -> Result | None:
+def _find_run_awaiting_launch(schedule: Schedule, context: Context) -> Result | None:
     """Return the occurrence whose driver waits for its first launch."""
     for result in schedule.results:
         if not result.state and not result.manual and context.cluster.drivers[result.driver_id].state is DriverState.SUBMITTED:
@@ -246,7 +246,7 @@ def _unlaunched_occurrence(schedule: Schedule, context: Context) -> Result | Non
 def _waiting_reason(schedule: Schedule, context: Context, wait: Wait | None) -> str:
     if wait:
         return wait.reason
-    queued = _unlaunched_occurrence(schedule, context)
+    queued = _find_run_awaiting_launch(schedule, context)
     return f"{queued.driver_id} is queued: {context.cluster.waiting_reason(queued.driver_id)}" if queued else ""
 
 
@@ -255,7 +255,7 @@ def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copi
     if schedule.paused:
         yield Problem("schedule_paused", f"the schedule {name} is paused", f"run `sparkd schedule resume {name}`")
         return
-    if blocker := rules.blocker(schedule, context):
+    if blocker := rules.find_schedule_blocker(schedule, context):
         yield Problem(
             "schedule_blocked", f"the schedule {name} is blocked, because {blocker.reason}", blocker.fix, fails_cluster_check=True
         )
@@ -265,11 +265,11 @@ def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copi
         yield Problem(
             "schedule_rejected", message, "repair the cause, or submit the schedule again with other options", fails_cluster_check=True
         )
-    yield from _check_files(schedule, copies)
-    yield from _check_python(schedule, context)
-    yield from _check_delay(schedule, context, wait)
+    yield from _check_file_copies(schedule, copies)
+    yield from _check_python_version(schedule, context)
+    yield from _check_late_start(schedule, context, wait)
     yield from _check_placeholders(schedule)
-    yield from _check_failure(schedule, context)
+    yield from _check_current_failure(schedule, context)
 
 
 def _check_notifications(schedule: Schedule, context: Context) -> Iterator[Problem]:
@@ -284,10 +284,10 @@ def _check_notifications(schedule: Schedule, context: Context) -> Iterator[Probl
         yield Problem("schedule_notify_failed", message, fix)
 
 
-def _check_files(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:
+def _check_file_copies(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:
     """Yield a problem if too few masters have a file. A file that the leader has not counted yet is no problem."""
     required = 1 if schedule.single_copy else copies.required
-    fewest = min((copies.counts.get(digest, required) for digest in schedule.files), default=required)
+    fewest = min((copies.counts.get(digest, required) for digest in schedule.upload_sizes_by_hash), default=required)
     if fewest == 0:
         message = f"no running master has all files of the schedule {schedule.name}"
         yield Problem("schedule_files", message, "submit the schedule again", fails_cluster_check=True)
@@ -298,36 +298,36 @@ def _check_files(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:
         )
 
 
-def _check_python(schedule: Schedule, context: Context) -> Iterator[Problem]:
+def _check_python_version(schedule: Schedule, context: Context) -> Iterator[Problem]:
     for worker in rules.workers_with_python(context.cluster.workers.values()) if schedule.python else ():
-        python = rules.python_of(worker, schedule.submission.get("python_version", ""))
+        python = rules.worker_python_platform(worker, schedule.submission.get("python_version", ""))
         if python != schedule.python:
             message = f"the schedule {schedule.name} has packages for Python {schedule.python}, but {worker.host} has {python}"
             yield Problem("schedule_python", message, "submit the schedule again, which rebuilds the packages", fails_cluster_check=True)
             return
 
 
-def _check_delay(schedule: Schedule, context: Context, wait: Wait | None) -> Iterator[Problem]:
-    queued = _unlaunched_occurrence(schedule, context)
-    oldest_s = queued.scheduled_s if queued else cron.next_after(schedule.cron, schedule.time_zone, schedule.cursor_s)
+def _check_late_start(schedule: Schedule, context: Context, wait: Wait | None) -> Iterator[Problem]:
+    queued = _find_run_awaiting_launch(schedule, context)
+    oldest_s = queued.scheduled_s if queued else cron.next_occurrence_s(schedule.cron, schedule.time_zone, schedule.cursor_s)
     if context.now_s - oldest_s >= LATE_S:
         reason = _waiting_reason(schedule, context, wait)
-        message = f"the run of the schedule {schedule.name} for {format_time(schedule, oldest_s)} has not started"
+        message = f"the run of the schedule {schedule.name} for {format_time_in_schedule_zone(schedule, oldest_s)} has not started"
         yield Problem("schedule_late", f"{message} ({reason})" if reason else message, f"see `sparkd schedule show {schedule.name}`")
 
 
 def _check_placeholders(schedule: Schedule) -> Iterator[Problem]:
     # Stored by 0.7.0: the leader accepted misspelled placeholders. The message omits the text, because arguments may be secret.
-    if placeholders.problem(placeholders.arguments_of(schedule.submission)):
+    if placeholders.validate_placeholders(placeholders.submission_arguments(schedule.submission)):
         message = f"the arguments of the schedule {schedule.name} have an invalid placeholder, so its runs do not get their dates"
         yield Problem("schedule_placeholder", message, "submit the schedule again; the error then names the placeholder")
 
 
-def _check_failure(schedule: Schedule, context: Context) -> Iterator[Problem]:
+def _check_current_failure(schedule: Schedule, context: Context) -> Iterator[Problem]:
     outcome = history.current_failure(schedule, context.now_s)
     if outcome is None:
         return
-    time = format_time(schedule, outcome.scheduled_s)
+    time = format_time_in_schedule_zone(schedule, outcome.scheduled_s)
     rerun = f"run `sparkd schedule run {schedule.name} --for {time}`"
     if outcome.state == history.MISSED:
         yield Problem("schedule_missed", f"the schedule {schedule.name} has missed its run for {time}", rerun)

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 from ..core import job_options
 from ..core.schedule_records import COMMIT_VARIABLE, Schedule
-from ..core.uploads import size_text
+from ..core.uploads import format_byte_size
 from ..core.values import FROM_HOST_PROPERTY, Upload
-from ..shared.secret_keys import ENV_FILE_PATTERN, REDACTED, REDACTION_KEY, leading_arguments, redact_arguments, redact_settings
+from ..shared.secret_keys import ENV_FILE_PATTERN, REDACTED, REDACTION_KEY, redact_arguments, redact_settings, truncate_arguments
 from . import placeholders
 
 #: All users who can read a schedule see its commit, so no other text is accepted as one.
@@ -41,40 +41,40 @@ class Difference:
     after: str | None
 
 
-def commit(environment: Mapping[str, str]) -> str:
+def git_commit(environment: Mapping[str, str]) -> str:
     """Return the project's git commit, followed by -dirty if the project had uncommitted changes, or ""."""
     text = environment.get(COMMIT_VARIABLE, "")
     return text if _COMMIT.fullmatch(text) else ""
 
 
-def digest(uploads: Sequence[Upload]) -> str:
+def uploads_digest(uploads: Sequence[Upload]) -> str:
     """Return the SHA-256 hash of the only upload, a hash of the hashes of several uploads, or "" if there are none."""
     hashes = sorted(upload.sha256 for upload in uploads)
     return hashlib.sha256("".join(hashes).encode()).hexdigest() if len(hashes) > 1 else "".join(hashes)
 
 
-def version(environment: Mapping[str, str], uploads: Sequence[Upload]) -> str:
+def code_version_label(environment: Mapping[str, str], uploads: Sequence[Upload]) -> str:
     """Return a short name for a job's code, such as "git 3f2a91c07b1d, files 9c41d0e57a22", or ""."""
     parts = []
-    if match := _COMMIT.fullmatch(commit(environment)):
+    if match := _COMMIT.fullmatch(git_commit(environment)):
         parts.append(f"git {match['hash'][:_SHORT_HASH]}{match['suffix'] or ''}")
     if uploads:
-        parts.append(f"files {digest(uploads)[:_SHORT_HASH]}")
+        parts.append(f"files {uploads_digest(uploads)[:_SHORT_HASH]}")
     return ", ".join(parts)
 
 
-def describe(schedule: Schedule) -> dict[str, str]:
+def describe_settings(schedule: Schedule) -> dict[str, str]:
     """Return the redacted text of each setting, and the arguments of the backfills. Only users who may change the schedule may see it."""
-    texts = {name: setting.text for name, setting in _settings(schedule)}
+    texts = {name: setting.text for name, setting in _list_schedule_settings(schedule)}
     for backfill in schedule.backfills:
         if backfill.arguments:
-            texts[f"arguments of {backfill.id}"] = _command_line(backfill.arguments).text
+            texts[f"arguments of {backfill.id}"] = _redacted_command_setting(backfill.arguments).text
     return texts
 
 
-def differences(previous: Schedule, requested: Schedule) -> tuple[Difference, ...]:
+def diff_settings(previous: Schedule, requested: Schedule) -> tuple[Difference, ...]:
     """Return the settings that differ between two deployments."""
-    before, after = dict(_settings(previous)), dict(_settings(requested))
+    before, after = dict(_list_schedule_settings(previous)), dict(_list_schedule_settings(requested))
     changed = []
     for name in {**after, **before}:
         old, new = before.get(name), after.get(name)
@@ -83,55 +83,55 @@ def differences(previous: Schedule, requested: Schedule) -> tuple[Difference, ..
     return tuple(changed)
 
 
-def _settings(schedule: Schedule) -> Iterator[tuple[str, _Setting]]:
+def _list_schedule_settings(schedule: Schedule) -> Iterator[tuple[str, _Setting]]:
     """Yield each setting, under the name of its option of `sparkd submit` if it has one."""
     job = schedule.submission
     environment = job.get("environment", {})
-    yield "--schedule", _plain(schedule.cron)
-    yield "--time-zone", _plain(schedule.time_zone)
+    yield "--schedule", _unredacted_setting(schedule.cron)
+    yield "--time-zone", _unredacted_setting(schedule.time_zone)
     if schedule.notify:
-        yield "--notify", _plain(schedule.notify)
+        yield "--notify", _unredacted_setting(schedule.notify)
     program = [job[field] for field in ("resource", "main_class") if job.get(field)]
-    yield "command", _command_line([*program, *placeholders.arguments_of(job)])
-    if commit(environment):
-        yield "git commit", _plain(commit(environment))
+    yield "command", _redacted_command_setting([*program, *placeholders.submission_arguments(job)])
+    if git_commit(environment):
+        yield "git commit", _unredacted_setting(git_commit(environment))
     for upload in schedule.uploads:
         # A checkout's directory has another name on each machine, but that name does not reach the job.
         name = {"directory": "project files", "packages": "packages"}.get(upload.kind, f"file {upload.name}")
-        yield name, _Setting(upload.sha256, f"{upload.sha256[:_SHORT_HASH]} ({size_text(upload.size)})")
+        yield name, _Setting(upload.sha256, f"{upload.sha256[:_SHORT_HASH]} ({format_byte_size(upload.size)})")
     for field in (*_FLAGS, *job_options.TYPES):
         if job.get(field) not in (None, ""):
-            yield _option(field, job[field])
+            yield _option_flag_and_setting(field, job[field])
     for field in ("java_options", "class_path", "library_path"):
         if job.get(field):
-            yield field.replace("_", " "), _command_line(job[field])
+            yield field.replace("_", " "), _redacted_command_setting(job[field])
     for name in sorted(environment.keys() - {COMMIT_VARIABLE}):
         yield f"--env {name}", _Setting(environment[name], REDACTED)  # Any variable can be a secret, whatever its name.
-    yield from _properties(job.get("properties", {}), environment)
+    yield from _redacted_property_settings(job.get("properties", {}), environment)
 
 
-def _plain(text: str) -> _Setting:
+def _unredacted_setting(text: str) -> _Setting:
     return _Setting(text, text)
 
 
-def _command_line(arguments: Iterable[str]) -> _Setting:
+def _redacted_command_setting(arguments: Iterable[str]) -> _Setting:
     words = tuple(arguments)
-    return _Setting(words, shlex.join(redact_arguments(leading_arguments(words, _MAX_COMMAND))))
+    return _Setting(words, shlex.join(redact_arguments(truncate_arguments(words, _MAX_COMMAND))))
 
 
-def _option(field: str, value: object) -> tuple[str, _Setting]:
-    flag, text = format_option(field, value)
+def _option_flag_and_setting(field: str, value: object) -> tuple[str, _Setting]:
+    flag, text = format_cli_option(field, value)
     return flag, _Setting(value, text)
 
 
-def format_option(field: str, value: object) -> tuple[str, str]:
+def format_cli_option(field: str, value: object) -> tuple[str, str]:
     """Return the flag and the value of a description's field, as they are written on the command line."""
     flag = "--grace-period" if field == "grace_s" else _FLAGS.get(field, f"--{field.removesuffix('_s').replace('_', '-')}")
     unit = _UNITS.get(field.rpartition("_")[2])
     return flag, f"{value:.10g}{unit}" if unit and isinstance(value, int | float) else str(value)
 
 
-def _properties(properties: Mapping[str, str], environment: Mapping[str, str]) -> Iterator[tuple[str, _Setting]]:
+def _redacted_property_settings(properties: Mapping[str, str], environment: Mapping[str, str]) -> Iterator[tuple[str, _Setting]]:
     pattern = {REDACTION_KEY: properties.get(REDACTION_KEY, "")}
     for key in sorted(properties.keys() - {FROM_HOST_PROPERTY}):
         value = properties[key]

@@ -13,7 +13,7 @@ _SIZE = re.compile(r"([0-9]{1,18})([a-z]+)?")  # A longer number may not fit int
 _MEMORY = re.compile(r"[1-9][0-9]{0,17}[kmgt]b?", re.IGNORECASE)
 
 
-def size(text: str, unit: str = "b") -> int:
+def parse_size(text: str, unit: str = "b") -> int:
     """Parse a size and return it in bytes. `unit` applies to a number without a suffix. Raises ValueError."""
     match = _SIZE.fullmatch(text.strip().lower())
     suffix = (match.group(2) or unit) if match else ""

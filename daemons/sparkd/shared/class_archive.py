@@ -39,19 +39,19 @@ _LARGE_HEAP = 32 * 1024**3 - 32 * 1024**2
 _HEAP = re.compile(r"-Xmx(\d{1,15})([kmgt]?)", re.IGNORECASE)
 
 
-def jar_entries(home: str) -> list[str]:
+def spark_jar_class_path(home: str) -> list[str]:
     """Return the class path entries of Spark's jars, in the order of Spark's launcher. Raises OSError."""
     jars = Path(home) / "jars"
     first = sorted(str(path) for path in jars.iterdir() if path.name.startswith("slf4j-api-"))
     return [*(first if any(jars.glob("spark-core_2.13-4.*.jar")) else []), f"{jars}/*"]
 
 
-def class_path(home: str) -> str:
+def archive_class_path(home: str) -> str:
     """Return the archive's class path."""
     return f"{home}/{FIRST_JAR}:{home}/jars/*"
 
 
-def path_for(java: str, home: str, conf: str) -> Path:
+def archive_path(java: str, home: str, conf: str) -> Path:
     """Return the archive's path, which changes with the JVM, the jars and the configuration directory's path. Raises OSError."""
     java_home, root = Path(java).resolve().parent.parent, Path(home).resolve()
     # The jars are not sorted, because Java expands jars/* in the order of the directory.
@@ -61,51 +61,53 @@ def path_for(java: str, home: str, conf: str) -> Path:
     return Path(home, DIRECTORY, f"{digest[:16]}.jsa")
 
 
-def is_current(java: str, home: str, conf: str) -> bool:
+def has_current_archive(java: str, home: str, conf: str) -> bool:
     """Return whether a matching archive exists."""
     try:
-        return path_for(java, home, conf).exists()
+        return archive_path(java, home, conf).exists()
     except OSError:
         return False
 
 
-def is_stale(home: str) -> bool:
+def is_archive_stale(home: str) -> bool:
     """Return whether an installation has an archive that no longer matches its JVM or its jars."""
     try:
         built = json.loads(Path(home, RECORD).read_bytes())
-        return not is_current(built["java"], home, built["conf"])
+        return not has_current_archive(built["java"], home, built["conf"])
     except (OSError, ValueError, KeyError):
         return False
 
 
-def is_compatible(options: Sequence[str]) -> bool:
+def are_jvm_options_compatible(options: Sequence[str]) -> bool:
     """Return whether a JVM with these options can use the archive."""
     text = "\n".join(options)
     heaps = [int(number) * 1024 ** " kmgt".index(unit.lower() or " ") for number, unit in _HEAP.findall(text)]
     return not _INCOMPATIBLE.search(text) and max(heaps, default=0) < _LARGE_HEAP
 
 
-def with_archive(
+def add_archive_options(
     java: str, options: Sequence[str], home: str, environment: Mapping[str, str], expand: Callable[[str], str] = str
 ) -> list[str]:
     """Return the JVM options with the archive, or unchanged. `expand` may replace an @file option with the file's content."""
     try:
         at = options.index("-cp") + 1
         conf, *rest = options[at].split(":")
-        archive, jars = path_for(shutil.which(java, path=environment.get("PATH")) or java, home, conf), jar_entries(home)
+        archive, jars = archive_path(shutil.which(java, path=environment.get("PATH")) or java, home, conf), spark_jar_class_path(home)
         # Archived classes would override the classes of a user's own class path, and any classes in the configuration directory.
         usable = archive.exists() and rest[: len(jars)] == jars and Path(conf).is_absolute() and not any(Path(conf).rglob("*.class"))
-        if not usable or not is_compatible([*map(expand, options), *(environment.get(name, "") for name in _OPTION_VARIABLES)]):
+        if not usable or not are_jvm_options_compatible(
+            [*map(expand, options), *(environment.get(name, "") for name in _OPTION_VARIABLES)]
+        ):
             return list(options)
     except (OSError, ValueError, LookupError, RuntimeError):  # Path.resolve raises RuntimeError for a symlink loop.
         return list(options)
     # If Java rejects the archive, it continues without it, but would print a warning to the job's stdout.
     flags = [f"-XX:SharedArchiveFile={archive}", *FLAGS, "-Xlog:cds*=off"]
     # The directory is also listed after the jars, for programs that read java.class.path.
-    return [*flags, *options[:at], ":".join([class_path(home), conf, *rest[len(jars) :]]), *options[at + 1 :]]
+    return [*flags, *options[:at], ":".join([archive_class_path(home), conf, *rest[len(jars) :]]), *options[at + 1 :]]
 
 
-def _content(option: str) -> str:
+def _expand_argument_file(option: str) -> str:
     """Return the content of an @file option. A pipe is not read, because Java could then not read it."""
     return Path(option[1:]).read_text(errors="replace") if option.startswith("@") and Path(option[1:]).is_file() else option
 
@@ -115,7 +117,7 @@ def main() -> None:
     argv = [os.fsdecode(word) for word in sys.stdin.buffer.read().split(b"\0")[:-1]]
     if _SUBMIT in argv:
         end = argv.index(_SUBMIT)
-        argv[1:end] = with_archive(argv[0], argv[1:end], sys.argv[1], os.environ, _content)
+        argv[1:end] = add_archive_options(argv[0], argv[1:end], sys.argv[1], os.environ, _expand_argument_file)
     sys.stdout.buffer.write(b"".join(os.fsencode(word) + b"\0" for word in argv))
 
 

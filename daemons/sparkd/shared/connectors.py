@@ -84,41 +84,43 @@ EXCLUDED_GROUPS = {
 }
 
 
-def configured(given: Mapping[str, str], installed: Collection[str], defaults: Mapping[str, str] | None = None) -> dict[str, str]:
+def add_connector_properties(
+    given: Mapping[str, str], installed: Collection[str], defaults: Mapping[str, str] | None = None
+) -> dict[str, str]:
     """Return the properties of a driver whose Spark has the `installed` connectors.
 
     `given` takes precedence. It may come from a configuration for other connectors, whose classes are then removed.
     `defaults` holds the host's spark-defaults.conf.
     """
-    rows = _rows(installed)
+    rows = _connectors_by_name(installed)
     prefixes = tuple(prefix for row in rows for prefix in (*row.settings, *row.classes))
-    found = {key: value for key, value in _without_missing(defaults or {}, installed).items() if key.startswith(prefixes)}
-    found |= _without_missing(given, installed)
+    found = {key: value for key, value in _remove_uninstalled_connectors(defaults or {}, installed).items() if key.startswith(prefixes)}
+    found |= _remove_uninstalled_connectors(given, installed)
     for row in rows:
         for key, name in row.classes.items():
             found.setdefault(key, name)
-            if key == EXTENSIONS and name not in _items(found[key]):
-                found[key] = ",".join([*_items(found[key]), name])
+            if key == EXTENSIONS and name not in _split_comma_list(found[key]):
+                found[key] = ",".join([*_split_comma_list(found[key]), name])
     return found | ({MARKER: ",".join(installed)} if installed else {})
 
 
-def exclude_installed_delta(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
+def exclude_delta_download(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
     """Return properties with which Spark does not download Delta Lake if that connector is installed.
 
     configure_spark_with_delta_pip always requests the download, although the installed jar comes first on the class path.
     """
     if "delta" not in installed:
         return dict(properties)
-    excluded = dict.fromkeys([*_items(properties.get(EXCLUDES, "")), "io.delta:delta-spark_*"])
+    excluded = dict.fromkeys([*_split_comma_list(properties.get(EXCLUDES, "")), "io.delta:delta-spark_*"])
     return {**properties, EXCLUDES: ",".join(excluded)}
 
 
-def _without_missing(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
+def _remove_uninstalled_connectors(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
     """Return the properties without the classes that were added for connectors that are not installed."""
     found = dict(properties)
-    for row in _rows(name for name in _items(found.pop(MARKER, "")) if name not in installed):
+    for row in _connectors_by_name(name for name in _split_comma_list(found.pop(MARKER, "")) if name not in installed):
         for key, name in row.classes.items():
-            if rest := [item for item in _items(found.pop(key, "")) if item != name]:
+            if rest := [item for item in _split_comma_list(found.pop(key, "")) if item != name]:
                 found[key] = ",".join(rest)
         # Every query loads these two catalogs. Other catalogs are loaded only when a query names them.
         if found.get(f"spark.sql.catalog.{found.get('spark.sql.defaultCatalog')}", "").startswith(row.catalogs):
@@ -128,9 +130,9 @@ def _without_missing(properties: Mapping[str, str], installed: Collection[str]) 
     return found
 
 
-def _rows(names: Iterable[str]) -> list[Connector]:
+def _connectors_by_name(names: Iterable[str]) -> list[Connector]:
     return [CONNECTORS[name] for name in names if name in CONNECTORS]
 
 
-def _items(text: str) -> list[str]:
+def _split_comma_list(text: str) -> list[str]:
     return text.replace(",", " ").split()

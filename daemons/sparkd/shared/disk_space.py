@@ -18,7 +18,7 @@ class Space(NamedTuple):
     size: int
     inodes: int
 
-    def covers(self, other: Space) -> bool:
+    def is_at_least(self, other: Space) -> bool:
         """Return whether both numbers are at least those of `other`."""
         return self.size >= other.size and self.inodes >= other.inodes
 
@@ -28,7 +28,7 @@ EARLY_FRACTION = 0.2
 RESERVE_FRACTION = 0.05
 #: By default, a master on the same disk needs 2.5 GiB to accept the largest upload. The rest is for ZooKeeper and a starting job.
 EARLY_BYTES = 4 << 30
-#: The upper limit of `reserve`.
+#: The upper limit of `output_cleanup_threshold`.
 RESERVE = Space(1 << 30, 50_000)
 #: A worker gets no work if its work directory or all its scratch directories have fewer free bytes.
 FREE_BYTES = 16 << 20
@@ -36,13 +36,13 @@ FREE_BYTES = 16 << 20
 MINIMUM = Space(2 * FREE_BYTES, 100)
 
 
-def early_reserve(total: Space) -> Space:
+def shuffle_cleanup_threshold(total: Space) -> Space:
     """Return the free space below which a worker deletes files that Spark can compute again."""
     size = max(int(total.size * EARLY_FRACTION), min(EARLY_BYTES, total.size // 2))
     return Space(size, int(total.inodes * EARLY_FRACTION))
 
 
-def reserve(total: Space) -> Space:
+def output_cleanup_threshold(total: Space) -> Space:
     """Return the free space below which a worker deletes outputs and logs."""
     return Space(
         max(MINIMUM.size, min(RESERVE.size, int(total.size * RESERVE_FRACTION))),

@@ -18,11 +18,11 @@ class Lifetime(NamedTuple):
     end_s: float
 
     @property
-    def is_long(self) -> bool:
+    def is_long_lived(self) -> bool:
         """Whether the lifetime exceeds the warning period. Shorter credentials are usually temporary, or renewed automatically."""
         return self.end_s - self.start_s > WARNING_S
 
-    def ends_soon(self, now_s: float) -> bool:
+    def expires_soon(self, now_s: float) -> bool:
         """Return whether the warning period has started, and the credential is still valid."""
         period_s = min(WARNING_S, WARNING_SHARE * (self.end_s - self.start_s))
         return self.end_s - period_s <= now_s < self.end_s

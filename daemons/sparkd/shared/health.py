@@ -68,7 +68,7 @@ def abbreviate_list(names: Sequence[str]) -> str:
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
 
-def iso_time(seconds: float) -> str:
+def format_iso_time(seconds: float) -> str:
     """Format a Unix time in ISO 8601 format and UTC."""
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
 
@@ -84,12 +84,12 @@ def is_heartbeat_url(url: str) -> bool:
         return False
 
 
-def no_leader(fix: str) -> Problem:
+def no_leader_problem(fix: str) -> Problem:
     """Describe a cluster without a leader."""
     return Problem("no_leader", "", "no master is ALIVE", fix)
 
 
-def two_leaders(names: Sequence[str]) -> Problem:
+def multiple_leaders_problem(names: Sequence[str]) -> Problem:
     """Describe a cluster with several leaders."""
     fix = (
         "kill the master that does not own the lowest latch in ZooKeeper, and it restarts as a standby: "
@@ -98,41 +98,41 @@ def two_leaders(names: Sequence[str]) -> Problem:
     return Problem("two_leaders", "", f"{len(names)} masters are ALIVE: {', '.join(names)}", fix)
 
 
-def master_down(host: str, details: str, fix: str) -> Problem:
+def master_down_problem(host: str, details: str, fix: str) -> Problem:
     """Describe a master that does not respond."""
     return Problem("master_down", host, f"the master on {host} does not respond {details}", fix)
 
 
-def worker_down(host: str, details: str, fix: str) -> Problem:
+def worker_down_problem(host: str, details: str, fix: str) -> Problem:
     """Describe a worker that does not respond."""
     return Problem("worker_down", host, f"the worker on {host} does not respond {details}", fix)
 
 
-def standby_not_ready(host: str, reason: str, recovery_mode: str, log_command: str) -> Problem:
+def standby_not_ready_problem(host: str, reason: str, recovery_mode: str, log_command: str) -> Problem:
     """Describe a standby that cannot take over."""
     store = "ZooKeeper" if recovery_mode == "ZOOKEEPER" else "the recovery directory"
     fix = f"check that {host} can reach {store}; check the log: {log_command}"
     return Problem("standby_not_ready", host, f"the standby on {host} cannot take over: {reason}", fix)
 
 
-def retired_secret(host: str) -> Problem:
+def retired_secret_problem(host: str) -> Problem:
     """Describe a master that missed a rotation of the cluster secret."""
     message = f"the master on {host} missed a rotation of the cluster secret, and cannot lead"
     return Problem("standby_not_ready", host, message, "run ansible-playbook site.yml, which gives the host the current secret")
 
 
-def store_error(host: str, status: str, error: str) -> Problem:
+def store_error_problem(host: str, status: str, error: str) -> Problem:
     """Describe an elected master that cannot write."""
     message = f"the master on {host} is {status} and cannot write to the state store: {error}"
     return Problem("master_recovering", host, message, "fix the cause, and the master resumes automatically")
 
 
-def zookeeper_down(host: str, details: str, fix: str) -> Problem:
+def zookeeper_down_problem(host: str, details: str, fix: str) -> Problem:
     """Describe a ZooKeeper server that is down or has no quorum."""
     return Problem("zookeeper_down", host, f"the ZooKeeper server on {host} is not serving requests {details}", fix)
 
 
-def worker_excluded(host: str, reason: str, log_command: str) -> Problem:
+def worker_excluded_problem(host: str, reason: str, log_command: str) -> Problem:
     """Describe a worker that is excluded from scheduling."""
     fix = (
         "fix the cause. The worker gets new work within 5 minutes, or immediately after `systemctl restart spark-worker`, "
@@ -141,20 +141,20 @@ def worker_excluded(host: str, reason: str, log_command: str) -> Problem:
     return Problem("worker_set_aside", host, f"the worker on {host} is excluded from scheduling: {reason}", fix)
 
 
-def worker_decommissioned(host: str, restart_command: str) -> Problem:
+def worker_decommissioned_problem(host: str, restart_command: str) -> Problem:
     """Describe a worker that is decommissioned but not drained."""
     fix = f"when its executors and drivers have finished, restart the worker: {restart_command} (or reboot the host)"
     return Problem("worker_decommissioned", host, f"the worker on {host} is decommissioned and accepts no new work", fix)
 
 
-def certificate_expiry(host: str, name: str, not_after_s: float, now_s: float) -> Problem:
+def certificate_expiry_problem(host: str, name: str, not_after_s: float, now_s: float) -> Problem:
     """Describe a certificate that has expired or expires soon."""
     if not_after_s <= now_s:
-        return Problem("certificate_expired", host, f"the certificate {name} on {host} expired at {iso_time(not_after_s)}", RENEW)
-    return Problem("certificate_expires", host, f"the certificate {name} on {host} expires at {iso_time(not_after_s)}", RENEW)
+        return Problem("certificate_expired", host, f"the certificate {name} on {host} expired at {format_iso_time(not_after_s)}", RENEW)
+    return Problem("certificate_expires", host, f"the certificate {name} on {host} expires at {format_iso_time(not_after_s)}", RENEW)
 
 
-def low_disks(host: str, disks: Iterable[Disk]) -> list[Problem]:
+def low_disk_problems(host: str, disks: Iterable[Disk]) -> list[Problem]:
     """Return a problem for the low disks of a host. Directories on file systems of one size share a line, as they are usually one disk."""
     low_by_size: dict[float, list[Disk]] = {}
     for disk in disks:
@@ -174,7 +174,7 @@ def _min_free_bytes(disk: Disk) -> float:
     return max(MIN_FREE_FRACTION * disk["size_bytes"], disk["required_bytes"])
 
 
-def old_backup(last_backups: Iterable[dict[str, float] | None], now_s: float) -> list[Problem]:
+def old_backup_problems(last_backups: Iterable[dict[str, float] | None], now_s: float) -> list[Problem]:
     """Return a problem if the newest run of backup.yml that any master has recorded is older than its limit."""
     last = max(filter(None, last_backups), key=lambda backup: backup["timestamp"], default=None)
     if not last or not 0 < last["max_age"] < now_s - last["timestamp"]:
@@ -184,7 +184,7 @@ def old_backup(last_backups: Iterable[dict[str, float] | None], now_s: float) ->
     return [Problem("backup_old", "", f"the last backup is {age}", fix)]
 
 
-def old_daily_backup(host: str, backup: DailyBackup | None) -> list[Problem]:
+def overdue_daily_backup_problems(host: str, backup: DailyBackup | None) -> list[Problem]:
     """Return a problem if a master reports that its daily backup is overdue."""
     if backup is None or not backup["overdue"]:
         return []

@@ -36,45 +36,47 @@ class HealthMetrics(TypedDict):
     daily_backup: DailyBackup | None
 
 
-def parse(metrics: str) -> HealthMetrics:
+def parse_health_metrics(metrics: str) -> HealthMetrics:
     """Return the values in a text in Prometheus's format."""
     return HealthMetrics(
-        disks=_disks(metrics),
-        certificates=_samples(metrics, "certificate_file_expiry_seconds"),
-        zookeeper_serving={server: bool(value) for server, value in _samples(metrics, "zookeeper_serving").items()},
-        zookeeper_certificates=_samples(metrics, "zookeeper_certificate_expiry_seconds"),
-        last_backup=_last_backup(metrics),
-        daily_backup=_daily_backup(metrics),
+        disks=_parse_disks(metrics),
+        certificates=_parse_samples_by_label(metrics, "certificate_file_expiry_seconds"),
+        zookeeper_serving={server: bool(value) for server, value in _parse_samples_by_label(metrics, "zookeeper_serving").items()},
+        zookeeper_certificates=_parse_samples_by_label(metrics, "zookeeper_certificate_expiry_seconds"),
+        last_backup=_parse_last_backup(metrics),
+        daily_backup=_parse_daily_backup(metrics),
     )
 
 
-def _disks(metrics: str) -> list[Disk]:
-    sizes = _samples(metrics, "disk_size_bytes")
-    required = _value(metrics, "uploads_min_free_bytes") or 0
+def _parse_disks(metrics: str) -> list[Disk]:
+    sizes = _parse_samples_by_label(metrics, "disk_size_bytes")
+    required = _parse_unlabeled_metric(metrics, "uploads_min_free_bytes") or 0
     return [
         Disk(directory=directory, size_bytes=sizes[directory], free_bytes=free, required_bytes=required)
-        for directory, free in _samples(metrics, "disk_free_bytes").items()
+        for directory, free in _parse_samples_by_label(metrics, "disk_free_bytes").items()
         if sizes.get(directory)  # Some network file systems report the size 0.
     ]
 
 
-def _last_backup(metrics: str) -> dict[str, float] | None:
-    timestamp = _value(metrics, "backup_timestamp_seconds")
-    max_age = _value(metrics, "backup_max_age_seconds")
+def _parse_last_backup(metrics: str) -> dict[str, float] | None:
+    timestamp = _parse_unlabeled_metric(metrics, "backup_timestamp_seconds")
+    max_age = _parse_unlabeled_metric(metrics, "backup_max_age_seconds")
     return None if timestamp is None or max_age is None else {"timestamp": timestamp, "max_age": max_age}
 
 
-def _daily_backup(metrics: str) -> DailyBackup | None:
-    overdue = _value(metrics, "daily_backup_overdue")
-    return None if overdue is None else DailyBackup(age_s=_value(metrics, "daily_backup_age_seconds"), overdue=bool(overdue))
+def _parse_daily_backup(metrics: str) -> DailyBackup | None:
+    overdue = _parse_unlabeled_metric(metrics, "daily_backup_overdue")
+    return (
+        None if overdue is None else DailyBackup(age_s=_parse_unlabeled_metric(metrics, "daily_backup_age_seconds"), overdue=bool(overdue))
+    )
 
 
-def _value(metrics: str, name: str) -> float | None:
+def _parse_unlabeled_metric(metrics: str, name: str) -> float | None:
     """Return the value of a metric without labels."""
-    return _samples(metrics, name).get("")
+    return _parse_samples_by_label(metrics, name).get("")
 
 
-def _samples(metrics: str, name: str) -> dict[str, float]:
+def _parse_samples_by_label(metrics: str, name: str) -> dict[str, float]:
     """Return a metric's values by the value of its only label."""
     pattern = rf'(?m)^sparkd_{name}(?:\{{\w+="(.*)"\}})? (\d+(?:\.\d+)?(?:e\+\d+)?)$'
     return {label: float(value) for label, value in re.findall(pattern, metrics)}

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from .secret_keys import public_url
+from .secret_keys import strip_url_secrets
 
 PYPI = "https://pypi.org/simple"
 STRATEGY_VARIABLE = "UV_INDEX_STRATEGY"
@@ -27,37 +27,37 @@ CONCURRENT_QUERIES = 8
 _PYPI_HOSTS = ("pypi.org", "pypi.python.org")
 _MISSING_PACKAGE = re.compile(r"was not found in the|there are no versions of")
 
-#: Runs uv with QUERY_ARGUMENTS and `query_variables` for an index and a requirement. Returns uv's stdout, or an error with NO_SOLUTION
+#: Runs uv with QUERY_ARGUMENTS and `uv_query_environment` for an index and a requirement. Returns uv's stdout, or an error with NO_SOLUTION
 #: on one line.
 Query = Callable[[str, str], str]
 
 
-def is_pypi(url: str) -> bool:
+def is_pypi_url(url: str) -> bool:
     """Return whether a URL belongs to PyPI."""
-    return _host(url) in _PYPI_HOSTS
+    return _url_host(url) in _PYPI_HOSTS
 
 
-def is_pytorch(url: str) -> bool:
+def is_pytorch_index(url: str) -> bool:
     """Return whether a URL belongs to PyTorch's index. It has no private packages, and accepts no uploads from the public."""
-    return _host(url).endswith(".pytorch.org")
+    return _url_host(url).endswith(".pytorch.org")
 
 
-def _host(url: str) -> str:
+def _url_host(url: str) -> str:
     try:
         return urlsplit(url).hostname or ""
     except ValueError:  # uv reports an invalid URL without its password.
         return ""
 
 
-def query_variables(index: str) -> dict[str, str]:
+def uv_query_environment(index: str) -> dict[str, str]:
     """Return the variables with which uv uses only one index, and no constraints."""
     unset = ("UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL", "UV_FIND_LINKS", "UV_CONSTRAINT", "UV_OVERRIDE")
     return {**dict.fromkeys(unset, ""), "UV_DEFAULT_INDEX": index}
 
 
-def select_compared(indexes: Sequence[str]) -> list[str]:
+def select_indexes_to_compare(indexes: Sequence[str]) -> list[str]:
     """Return the distinct indexes that can have a private package or its replacement."""
-    distinct = {public_url(url).rstrip("/"): url for url in indexes if not is_pytorch(url)}
+    distinct = {strip_url_secrets(url).rstrip("/"): url for url in indexes if not is_pytorch_index(url)}
     return list(distinct.values())
 
 
@@ -66,13 +66,13 @@ def describe_conflict(packages: Iterable[tuple[str, str]], indexes: Sequence[str
 
     `packages` has pairs of a name and its selected version. `indexes` ends with the main index.
     """
-    compared = select_compared(indexes)
+    compared = select_indexes_to_compare(indexes)
     if len(compared) < 2:
         return ""
     # PyPI rejects a local version such as 2.5.1+cpu, so such a package is not public.
     candidates = [(name, version) for name, version in packages if "+" not in version]
     with ThreadPoolExecutor(CONCURRENT_QUERIES) as threads:
-        comparisons = [threads.submit(_compare, name, version, compared, query) for name, version in candidates]
+        comparisons = [threads.submit(_check_package_across_indexes, name, version, compared, query) for name, version in candidates]
     messages = [comparison.result() for comparison in comparisons]
     return next(filter(None, messages), "")
 
@@ -97,7 +97,7 @@ def _find_release(index: str, requirement: str, query: Query) -> _Release | None
     return None  # uv's settings omit the package, so it is not installed.
 
 
-def _compare(name: str, version: str, indexes: Sequence[str], query: Query) -> str:
+def _check_package_across_indexes(name: str, version: str, indexes: Sequence[str], query: Query) -> str:
     """Compare each index that has the selected version with the other indexes that have the name."""
     newest: dict[str, _Release] = {}
     for index in indexes:
@@ -113,24 +113,24 @@ def _compare(name: str, version: str, indexes: Sequence[str], query: Query) -> s
         if not selected or not selected.version:
             continue
         for other, release in newest.items():
-            if other != source and not is_pypi(other) and not _are_same_package(name, source, selected, other, release, query):
-                return _describe(name, version, source, other)
+            if other != source and not is_pypi_url(other) and not _are_same_package(name, source, selected, other, release, query):
+                return _format_conflict_message(name, version, source, other)
     return ""
 
 
 def _are_same_package(name: str, source: str, selected: _Release, other: str, others_newest: _Release, query: Query) -> bool:
     """Return whether two indexes share a file of the selected version or of the other index's newest version, as a mirror does."""
-    return _has_copy(other, name, selected, query) or _has_copy(source, name, others_newest, query)
+    return _index_has_same_release(other, name, selected, query) or _index_has_same_release(source, name, others_newest, query)
 
 
-def _has_copy(index: str, name: str, release: _Release, query: Query) -> bool:
+def _index_has_same_release(index: str, name: str, release: _Release, query: Query) -> bool:
     copy = _find_release(index, f"{name}==={release.version}", query) if release.version else None
     return copy is not None and not copy.hashes.isdisjoint(release.hashes)
 
 
-def _describe(name: str, version: str, source: str, other: str) -> str:
+def _format_conflict_message(name: str, version: str, source: str, other: str) -> str:
     return (
-        f"{name} {version} is on {public_url(source)}, but {public_url(other)} has a different package of that name, so a public package "
+        f"{name} {version} is on {strip_url_secrets(source)}, but {strip_url_secrets(other)} has a different package of that name, so a public package "
         f"could replace a private one. Make the private index the first extra index, and set {STRATEGY_VARIABLE}=first-index. "
         f"If neither package is private, set {STRATEGY_VARIABLE}=unsafe-best-match."
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from .connectors import CONNECTORS
-from .versions import minor_of
+from .versions import to_minor_version
 
 CONNECTOR = "comet"
 #: The property whose value true selects the engine.
@@ -22,14 +22,14 @@ JAR = f"extra-jars/{JAR_NAME}"
 LIBRARY_DIRECTORY = "extra-jars"
 LIBRARY_NAME = "libcomet.so"
 #: The Spark minor versions that have a build, from the oldest to the newest.
-SPARK_VERSIONS = tuple(map(minor_of, CONNECTORS[CONNECTOR].releases))
+SPARK_VERSIONS = tuple(map(to_minor_version, CONNECTORS[CONNECTOR].releases))
 
 _PLUGIN = "sparkd.comet.NativeEngine"
 #: Unlike spark.plugins, this list is not replaced by a program that has its own plugins.
 _DEFAULT_PLUGINS = "spark.plugins.defaultList"
 
 
-def is_selected(properties: Mapping[str, str]) -> bool:
+def is_enabled_for_job(properties: Mapping[str, str]) -> bool:
     """Return whether a job's properties select the engine."""
     return properties.get(PROPERTY, "").strip().lower() == "true"
 
@@ -40,13 +40,13 @@ def plugin_properties(properties: Mapping[str, str]) -> dict[str, str]:
     return {_DEFAULT_PLUGINS: ",".join(dict.fromkeys(plugins))}
 
 
-def add_to(environment: Mapping[str, str], spark_home: str) -> dict[str, str]:
+def add_to_environment(environment: Mapping[str, str], spark_home: str) -> dict[str, str]:
     """Return a JVM's environment with the engine at the end of its class path and of its library path."""
     added = {"SPARK_DIST_CLASSPATH": f"{spark_home}/{JAR}", "LD_LIBRARY_PATH": f"{spark_home}/{LIBRARY_DIRECTORY}"}
     return {**environment, **{name: ":".join(filter(None, (environment.get(name), path))) for name, path in added.items()}}
 
 
-def version_problem(version: str, installed: Collection[str]) -> str:
+def spark_version_problem(version: str, installed: Collection[str]) -> str:
     """Return why a Spark minor version cannot run the engine, or "". `installed` has the minor versions that the workers have."""
     if version in SPARK_VERSIONS:
         return ""

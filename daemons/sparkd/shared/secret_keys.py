@@ -23,7 +23,7 @@ _KEY_KINDS = (
     "access|account|api|app|application|auth|client|encryption|hmac|licen[cs]e|master|openai|private|secret|shared|signing|sse|storage"
     "|subscription"
 )
-#: Matches a word such as "password" in a setting's name, after `_words` has split the name. The word may be the end of a longer word, as in
+#: Matches a word such as "password" in a setting's name, after `_split_name_into_words` has split the name. The word may be the end of a longer word, as in
 #: PGPASSWORD.
 _TERM = re.compile(
     r"(?:passwords?|passwd|passphrase|secrets?|token|\bcredentials?|(?<= )pwd|\bpass$|\bpw$|\bpat$|\bsas|\bdigest$|\bauthorization$"
@@ -90,36 +90,36 @@ def is_secret(key: str, value: object = "") -> bool:
     ``key`` is a property, an environment variable or an Ansible variable. For text without a name, such as a shell line, it may be empty.
     Without a value, only the name decides.
     """
-    return next(secrets_in(key, value), None) is not None
+    return next(find_secrets(key, value), None) is not None
 
 
-def secrets_in(key: str, value: object) -> Iterator[str]:
+def find_secrets(key: str, value: object) -> Iterator[str]:
     """Yield the secret texts of a setting. Lists and mappings are searched recursively."""
     if isinstance(value, Mapping):
         for name, below in value.items():
-            yield from secrets_in(f"{key}.{name}", below)
+            yield from find_secrets(f"{key}.{name}", below)
     elif isinstance(value, list | tuple):
         for below in value:
-            yield from secrets_in(key, below)
+            yield from find_secrets(key, below)
     elif value is not None:
         text = str(value)
         if isinstance(value, Secret) or ("=" not in key and _is_credential(key, text)):
             yield text
-        yield from _embedded(text)
-        yield from _embedded(key)
+        yield from _find_embedded_credentials(text)
+        yield from _find_embedded_credentials(key)
 
 
-def is_commonplace(text: str) -> bool:
+def is_harmless_value(text: str) -> bool:
     """Return whether text is too common to be a credential: a boolean, a Java class, a reference, or a small number with a unit."""
     return bool(_HARMLESS.fullmatch(text) or re.fullmatch(r"(?i)\d{1,4}(?:\.\d{1,2})?(?:[kmgt]b?|m?s|min|[hd])?", text))
 
 
-def is_redacted(name: str) -> bool:
+def is_redacted_name(name: str) -> bool:
     """Return whether the value of a setting or a command-line option with this name is hidden in output."""
     return bool(SECRET_NAME.search(f"{name}="))
 
 
-def redaction_pattern(properties: Mapping[str, str], *others: str | None) -> str:
+def build_redaction_pattern(properties: Mapping[str, str], *others: str | None) -> str:
     """Return the value of spark.redaction.regex that hides all secrets, including those of `properties` that have ordinary names.
 
     A pattern in `properties` and the `others` stay effective. They come last, so that their flags do not apply to the rule.
@@ -148,11 +148,11 @@ def matches_redaction(pattern: str, key: str, value: str) -> bool:
         # Python accepts a flag only at the start of the whole pattern.
         expression = re.compile(pattern.replace("(?i)", ""), re.IGNORECASE)
     except re.error:
-        return any(word in f"{key}={value}".lower() for word in _pattern_words(pattern))
+        return any(word in f"{key}={value}".lower() for word in _custom_pattern_words(pattern))
     return bool(expression.search(key) or expression.search(value))
 
 
-def _pattern_words(pattern: str, limit: int | None = None) -> set[str]:
+def _custom_pattern_words(pattern: str, limit: int | None = None) -> set[str]:
     """Return the words in the first `limit` characters that a user has added to the redaction pattern."""
     added = pattern.removeprefix(_SPARK_PATTERN)[:limit]
     return set(re.findall(r"\w{3,}", re.sub(r"\\.", " ", added).lower())) - {"spark"}
@@ -161,11 +161,11 @@ def _pattern_words(pattern: str, limit: int | None = None) -> set[str]:
 def redact_urls(text: str, mask: str = REDACTED) -> str:
     """Hide the login and the query string of each URL in a text."""
 
-    def without_query(url: re.Match[str]) -> str:
+    def mask_query(url: re.Match[str]) -> str:
         address, _, query = url[0].partition("?")
         return f"{address}?{mask}" if query else url[0]
 
-    return re.sub(r"://\S+", without_query, _LOGIN.sub(f"{mask}@", text))
+    return re.sub(r"://\S+", mask_query, _LOGIN.sub(f"{mask}@", text))
 
 
 def redact(text: str, mask: str = REDACTED) -> str:
@@ -180,7 +180,7 @@ def redact_arguments(arguments: Iterable[str]) -> tuple[str, ...]:
     hide_next = False
     for given in arguments:
         name, equals, _ = given.partition("=")
-        is_named = bool(re.fullmatch(r"\S+", name)) and "://" not in name and is_redacted(name)
+        is_named = bool(re.fullmatch(r"\S+", name)) and "://" not in name and is_redacted_name(name)
         if hide_next and not given.startswith("-"):
             shown.append(REDACTED)
         else:
@@ -194,19 +194,19 @@ def redact_settings(properties: Mapping[str, str], limit: int = 3000) -> tuple[s
 
     A user's spark.redaction.regex is not run, because it could backtrack for hours. A line is redacted if it has any word of that pattern.
     """
-    words = _pattern_words(properties.get(REDACTION_KEY, ""), limit)
+    words = _custom_pattern_words(properties.get(REDACTION_KEY, ""), limit)
     lines: list[str] = []
     for key in sorted(properties.keys() - {REDACTION_KEY}):
         if limit <= 0:
             return (*lines, "…")
-        (line,) = leading_arguments([f"{key}={properties[key]}"], 300)
+        (line,) = truncate_arguments([f"{key}={properties[key]}"], 300)
         limit -= len(line)
-        hidden = is_redacted(key[:300]) or any(word in line.lower() for word in words)
+        hidden = is_redacted_name(key[:300]) or any(word in line.lower() for word in words)
         lines.append(redact(f"{key[:300]}={REDACTED}" if hidden else line))
     return tuple(lines)
 
 
-def leading_arguments(arguments: Iterable[str], limit: int) -> Iterator[str]:
+def truncate_arguments(arguments: Iterable[str], limit: int) -> Iterator[str]:
     """Yield the arguments up to `limit` characters in total. Truncating first keeps the redaction of a huge command line fast."""
     left = limit
     for argument in arguments:
@@ -218,15 +218,15 @@ def leading_arguments(arguments: Iterable[str], limit: int) -> Iterator[str]:
         left -= len(argument) + 1
 
 
-def url_parts(url: str) -> tuple[str, ...]:
+def split_url(url: str) -> tuple[str, ...]:
     """Return a URL's scheme with ://, its authority and the rest. Unlike urlsplit, this accepts any text."""
     match = _URL.fullmatch(url.strip())
     return match.groups("") if match else ("", "", url)
 
 
-def public_url(url: str) -> str:
+def strip_url_secrets(url: str) -> str:
     """Return the URL without its login and without its query, which may contain a token."""
-    scheme, authority, rest = url_parts(url)
+    scheme, authority, rest = split_url(url)
     if "@" in rest and re.search(r"[:@]", authority):
         # An unescaped slash in a password makes part of the password look like the URL's path. Hide everything before the last @.
         # If that @ follows a ?, the text after it may be a part of the query.
@@ -235,19 +235,19 @@ def public_url(url: str) -> str:
     return f"{scheme}{authority.rpartition('@')[2]}{rest.partition('?')[0]}"
 
 
-def public_name(name: str) -> str:
+def redact_job_name(name: str) -> str:
     """Return the name of a driver or an application without a URL's secrets. Clients derive names such as job.py?sig=... from URLs."""
     return re.sub(r"(?i)(\.(?:py|jar|r|zip))\?\S+", r"\1", redact_urls(name)) if "?" in name or "@" in name else name
 
 
-def _words(key: str) -> str:
+def _split_name_into_words(key: str) -> str:
     """Return the words of a name in lower case, separated by spaces."""
     return " ".join(_WORD.findall(_AZURE_ACCOUNT.sub("", key))).lower()
 
 
 def _is_credential(key: str, text: str) -> bool:
     """Return whether the name `key` denotes a credential, and `text` is not a harmless value such as a boolean or a key file's path."""
-    words = _words(key)
+    words = _split_name_into_words(key)
     terms = list(_TERM.finditer(words))
     if not terms or _HARMLESS.fullmatch(text.strip()):
         return False
@@ -256,7 +256,7 @@ def _is_credential(key: str, text: str) -> bool:
     return _DESCRIPTIONS.isdisjoint(words[terms[-1].end() :].split())
 
 
-def _embedded(text: str) -> Iterator[str]:
+def _find_embedded_credentials(text: str) -> Iterator[str]:
     """Yield the credentials inside a longer text."""
     for match in _EMBEDDED.finditer(text):
         yield "".join(filter(None, match.groups()))

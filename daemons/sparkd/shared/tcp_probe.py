@@ -90,7 +90,7 @@ def _create_socket(address: str) -> socket.socket:
     return socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
 
 
-def connect(host: str, port: int, timeout_s: float) -> str:
+def probe_port(host: str, port: int, timeout_s: float) -> str:
     """Return why a connection fails, or an empty string if the port accepts it. The timeout does not limit the name lookup.
 
     The probe resets the connection instead of completing the handshake. The server therefore normally neither accepts nor logs it.

@@ -23,12 +23,12 @@ class EncodingError(TextFileError):
     def __init__(self, path: Path, valid_start: str | None = None) -> None:
         message = f"{path} is not UTF-8 text. Save it as UTF-8."
         if valid_start is not None:
-            line = _with_unix_line_ends(valid_start).count("\n") + 1
+            line = _normalize_line_endings(valid_start).count("\n") + 1
             message += f" The first invalid byte is in line {line}."
         super().__init__(message)
 
 
-def read_start(path: Path, limit: int) -> bytes:
+def read_first_bytes(path: Path, limit: int) -> bytes:
     """Return a file's first `limit` bytes, and one more byte if the file is larger. Raises OSError."""
     with path.open("rb") as file:
         return file.read(limit + 1)
@@ -36,13 +36,13 @@ def read_start(path: Path, limit: int) -> bytes:
 
 def read_bytes(path: Path, limit: int = SETTINGS_LIMIT) -> bytes:
     """Return the content of a file or a pipe. Raises TextFileError, OSError."""
-    data = read_start(path, limit)
+    data = read_first_bytes(path, limit)
     if len(data) > limit:
         raise TextFileError(f"{path} is larger than {limit >> 20} MiB, the limit for a configuration file. Check the path.")
     return data
 
 
-def read(path: Path, limit: int = SETTINGS_LIMIT) -> str:
+def read_text(path: Path, limit: int = SETTINGS_LIMIT) -> str:
     """Return a file's text, with Unix line ends. A byte-order mark can select UTF-16. Raises TextFileError, OSError."""
     import webencodings  # Ansible also imports this module where the library is not installed.
 
@@ -52,8 +52,8 @@ def read(path: Path, limit: int = SETTINGS_LIMIT) -> str:
         raise EncodingError(path, error.object[: error.start].decode(error.encoding)) from None
     if "\0" in text:  # UTF-16 without a byte-order mark is often valid UTF-8.
         raise EncodingError(path, text.partition("\0")[0])
-    return _with_unix_line_ends(text)
+    return _normalize_line_endings(text)
 
 
-def _with_unix_line_ends(text: str) -> str:
+def _normalize_line_endings(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")

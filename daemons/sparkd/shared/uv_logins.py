@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator
 
-from .index_conflicts import is_pytorch
-from .secret_keys import public_url
+from .index_conflicts import is_pytorch_index
+from .secret_keys import strip_url_secrets
 
 #: With these variables, uv writes its request log to stderr, even with --quiet.
 LOG_VARIABLES = {"RUST_LOG": "uv_client=trace", "UV_LOG_CONTEXT": "0"}
@@ -25,17 +25,17 @@ _REJECTED_STATUSES = (401, 403)
 _FAILED_DOWNLOAD = re.compile(r"HTTP status client error \((?P<status>40[13]) \w+\) for url \((?P<url>\S+)\)")
 
 
-def remove_log(stderr: str) -> str:
+def strip_request_log(stderr: str) -> str:
     """Return uv's messages without the request log."""
     return _LOG_LINE.sub("", stderr)
 
 
 def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -> str:
     """Return the error message for a rejected login, or "". `ignored` has pairs of an index URL and its status for a missing package."""
-    allowed = {(public_url(url).rstrip("/"), status) for url, status in ignored}
+    allowed = {(strip_url_secrets(url).rstrip("/"), status) for url, status in ignored}
     for url, status in _find_rejections(stderr):
         # PyTorch's index has no login, and responds with 403 for a missing package.
-        if (url, status) not in allowed and not (status == 403 and is_pytorch(url)):
+        if (url, status) not in allowed and not (status == 403 and is_pytorch_index(url)):
             return (
                 f"The index at {url} rejected the login (HTTP {status}). Put a valid login into the index's URL or ~/.netrc. "
                 'If the index needs no login, see "Rejected logins" in docs/reference/project-builds.md.'
@@ -43,9 +43,9 @@ def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -
     return ""
 
 
-def describe_unknown_log(stderr: str) -> str:
+def describe_unknown_log_format(stderr: str) -> str:
     """Return an error message if a successful run of uv logged a request to an index, but no recognizable response. Otherwise return ""."""
-    log = _extract_log(stderr)
+    log = _extract_request_log(stderr)
     if _PAGE_REQUEST.search(log) and not _RESPONSE.search(log):
         return (
             "The request log of this uv version has an unknown format, so a rejected login could go unnoticed. "
@@ -56,15 +56,15 @@ def describe_unknown_log(stderr: str) -> str:
 
 def _find_rejections(stderr: str) -> Iterator[tuple[str, int]]:
     """Yield the URL without secrets and the status of each rejected download and each rejecting index."""
-    for download in _FAILED_DOWNLOAD.finditer(" ".join(remove_log(stderr).split())):
-        yield public_url(download["url"]), int(download["status"])
-    for response in _RESPONSE.finditer(_extract_log(stderr)):
-        url = public_url(response["url"])
+    for download in _FAILED_DOWNLOAD.finditer(" ".join(strip_request_log(stderr).split())):
+        yield strip_url_secrets(download["url"]), int(download["status"])
+    for response in _RESPONSE.finditer(_extract_request_log(stderr)):
+        url = strip_url_secrets(response["url"])
         status = int(response["status"])
         # Only a package's page, INDEX/NAME/, counts here. Some stores reject a HEAD request for a file, which uv then downloads with GET.
         if status in _REJECTED_STATUSES and url.endswith("/"):
             yield url.rsplit("/", 2)[0], status
 
 
-def _extract_log(stderr: str) -> str:
+def _extract_request_log(stderr: str) -> str:
     return "".join(_LOG_LINE.findall(stderr))

@@ -23,22 +23,22 @@ SCALA_SUFFIX = r"_(2\.1\d)\b(?!\.\d)"
 SPARK_SCALAS = {"3": "2.12", "4": "2.13"}
 
 
-def scala_of(spark: str) -> str:
+def scala_version_for_spark(spark: str) -> str:
     """Return the Scala version of a Spark version, or "" if it is unknown."""
     return SPARK_SCALAS.get(spark.partition(".")[0], "")
 
 
-def numbers_of(version: str) -> tuple[int, ...]:
+def parse_version(version: str) -> tuple[int, ...]:
     """Return the numbers of a version, by which versions are ordered."""
     return tuple(map(int, re.findall(r"[0-9]+", version)))
 
 
-def minor_of(version: str) -> str:
+def to_minor_version(version: str) -> str:
     """Return a version without its patch number."""
     return ".".join(version.split(".")[:2])
 
 
-def spark_supports(spark: str, python: str) -> bool:
+def spark_supports_python(spark: str, python: str) -> bool:
     """Return whether a Spark minor version supports a Python minor version. An unknown Spark version supports every Python."""
     oldest, newest = PYSPARK_PYTHONS.get(spark, ("", ""))
-    return numbers_of(oldest) <= numbers_of(python) <= numbers_of(newest or python)
+    return parse_version(oldest) <= parse_version(python) <= parse_version(newest or python)

@@ -17,7 +17,7 @@ PATH = str(Path(__file__).resolve().parents[2] / RELATIVE_PATH)
 VARIABLE = "SPARK_DIST_CLASSPATH"
 
 
-def remove_from(environment: Mapping[str, str]) -> dict[str, str]:
+def remove_from_class_path(environment: Mapping[str, str]) -> dict[str, str]:
     """Return an environment without any copy of the jar.
 
     spark-submit sends its variables with a submission. A value that only names the submitter's jar must not replace the worker's value.
@@ -31,7 +31,7 @@ def remove_from(environment: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in environment.items() if name != VARIABLE}
 
 
-def add_to(environment: Mapping[str, str]) -> dict[str, str]:
+def add_to_class_path(environment: Mapping[str, str]) -> dict[str, str]:
     """Return an environment whose class path ends with this installation's jar."""
-    others = remove_from(environment).get(VARIABLE)
+    others = remove_from_class_path(environment).get(VARIABLE)
     return {**environment, VARIABLE: f"{others}:{PATH}" if others else PATH}

@@ -27,14 +27,14 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from ..coordination.api import MasterAddress
 from ..core.values import ApplicationDescription, Epoch, ProcessRef, ProcessReport, WorkerInfo
 from ..rpc import messages as wire
-from ..rpc.master_links import Link, backoff
+from ..rpc.master_links import Link, reconnect_delay_s
 from ..rpc.spark import codec
 from ..rpc.spark import messages as sm
 from ..rpc.spark.env import AskFailed, Peer, RemoteFailure, SparkEnv
 from ..rpc.suid.lines import SparkVersion, SparkVersions
 from ..settings import SparkAuth
 from ..util.tasks import Tasks
-from .descriptions import InvalidSubmission, describe, exit_status
+from .descriptions import InvalidSubmission, from_spark_driver_description, to_java_exit_status
 
 log = logging.getLogger(__name__)
 
@@ -65,20 +65,20 @@ class ApacheMasterChannel:
         self._owner, self._link = owner, link
 
     @property
-    def url(self) -> str:
+    def master_url(self) -> str:
         """The Master's spark:// URL, which the Master includes in its executor commands."""
         return f"spark://{self.ref.address}"
 
     @property
-    def closing(self) -> bool:
+    def is_closing(self) -> bool:
         """Whether the connection is closed, or about to be."""
-        return self.peer.closing
+        return self.peer.is_closing
 
     def send(self, message: wire.Message) -> bool:
         """Translate a worker message to Spark's protocol and send it. Return False if the connection is closed."""
-        if self.peer.closing:
+        if self.peer.is_closing:
             return False
-        self._owner.send_translated(self._link, self, message)
+        self._owner.translate_and_send(self._link, self, message)
         return True
 
     def close(self) -> None:
@@ -123,8 +123,8 @@ class ApacheMasters:
         info = self._info()
         self._env.me = sm.Address(info.host, info.port)
         for link in self.links:
-            self._tasks.spawn(self._maintain(link))
-        self._tasks.spawn(self._report())
+            self._tasks.spawn(self._keep_registered(link))
+        self._tasks.spawn(self._forward_journal_entries())
 
     def retry_now(self) -> None:
         """Retry all Masters immediately. Called when the leader is lost."""
@@ -134,14 +134,14 @@ class ApacheMasters:
 
     async def close(self) -> None:
         """Close all connections."""
-        self._tasks.cancel()
+        self._tasks.cancel_all()
         await self._env.close()
 
-    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def handle_incoming_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """Serve an incoming connection. A newly elected Master connects to the worker's port to send MasterChanged."""
-        await self._env.serve(reader, writer)
+        await self._env.serve_connection(reader, writer)
 
-    async def _maintain(self, link: Link) -> None:
+    async def _keep_registered(self, link: Link) -> None:
         """Keep trying to register with one Master whenever the worker has no leader."""
         while True:
             if self.urgent and (link.connection is None or link.role != "leading"):
@@ -150,9 +150,9 @@ class ApacheMasters:
                 except (OSError, TimeoutError, AskFailed) as error:
                     self._record_problem(link, str(error) or "timed out")
                 except Exception as error:  # A bug must not disconnect the worker permanently.
-                    log.exception("event=link_failed master=%s", link.name)
+                    log.exception("event=link_failed master=%s", link.host_and_port)
                     self._record_problem(link, f"internal error: {type(error).__name__}")
-            pause = backoff(link.attempts, True, random.random()) if link.problem else AGAIN_S  # noqa: S311 Used only for jitter.
+            pause = reconnect_delay_s(link.attempts, True, random.random()) if link.problem else AGAIN_S  # noqa: S311 Used only for jitter.
             link.attempts += 1
             try:
                 await asyncio.wait_for(self._wake.wait(), pause)
@@ -160,7 +160,7 @@ class ApacheMasters:
                 continue
 
     async def _try_register(self, link: Link) -> None:
-        peer = next((known for known, (other, _) in self._channels.items() if other is link and not known.closing), None)
+        peer = next((known for known, (other, _) in self._channels.items() if other is link and not known.is_closing), None)
         if peer is None:
             peer = await self._connect(link)
             if peer is None:
@@ -187,12 +187,12 @@ class ApacheMasters:
 
         Return None if the process at that address is not a Master. Raises OSError, TimeoutError, AskFailed.
         """
-        peer = await self._env.dial(sm.Address(link.host, link.port), self._lines.newest, DIAL_S)
+        peer = await self._env.connect_to_peer(sm.Address(link.host, link.port), self._lines.newest_version, DIAL_S)
         failed: RemoteFailure | None = None
         for line in self._installed_versions():
             peer.line = line
             try:
-                if await peer.ask("endpoint-verifier", sm.CheckExistence(MASTER), ASK_S) is True:
+                if await peer.send_request("endpoint-verifier", sm.CheckExistence(MASTER), ASK_S) is True:
                     return peer
                 break
             except RemoteFailure as error:
@@ -207,10 +207,10 @@ class ApacheMasters:
 
     def _installed_versions(self) -> list[SparkVersion]:
         """Return the Spark versions that are installed on this worker, newest first."""
-        found = [line for name in self._info().spark_lines if (line := self._lines.named(name)) is not None]
-        return found[::-1] or [self._lines.newest]
+        found = [line for name in self._info().spark_lines if (line := self._lines.find_version_by_name(name)) is not None]
+        return found[::-1] or [self._lines.newest_version]
 
-    def _line_of(self, stream: bytes, channel: ApacheMasterChannel) -> str:
+    def _spark_version_for_launch(self, stream: bytes, channel: ApacheMasterChannel) -> str:
         """Return the Spark version with which to run the driver or executor of a serialized launch command.
 
         Several Spark versions may match the Master's other messages. A launch command contains more Java classes, so it matches fewer.
@@ -223,7 +223,7 @@ class ApacheMasters:
 
     def _send_registration(self, peer: Peer, link: Link) -> None:
         info = self._info()
-        me = self._env.ref(WORKER)
+        me = self._env.endpoint_ref(WORKER)
         where = sm.Address(link.host, link.port)
         own = (info.id, info.host, info.port, me, info.cores, info.memory_mb, info.web_ui, where, info.resources)
         peer.send(MASTER, sm.RegisterWorker(*own))
@@ -231,25 +231,25 @@ class ApacheMasters:
     def _record_problem(self, link: Link, problem: str) -> None:
         if problem != link.problem:
             link.problem = problem
-            log.warning("event=not_connected master=%s why=%s", link.name, json.dumps(problem))
+            log.warning("event=not_connected master=%s why=%s", link.host_and_port, json.dumps(problem))
 
     # --- messages from Masters
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         """Return the names of this worker's RPC endpoints. Spark queries these names before it sends messages to an endpoint."""
         return (WORKER,)
 
-    async def asked(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> sm.Message | bool | None:  # noqa: ARG002
+    async def handle_request(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> sm.Message | bool | None:  # noqa: ARG002
         """Reject a request, because Masters send only one-way messages to workers."""
         return sm.Failure(f"A sparkd worker does not support the request {type(message).__name__}.")
 
-    async def received(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:  # noqa: ARG002
+    async def handle_message(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:  # noqa: ARG002
         """Handle a one-way message from a Master.
 
         Commands are accepted only from the current leader. An executor command must also contain that leader's master URL.
         """
         if isinstance(message, sm.MasterChanged):
-            await self._follow(peer, message.master, message.master_web_ui_url, changed=True)
+            await self._follow_master(peer, message.master, message.master_web_ui_url, changed=True)
             return
         found = self._channels.get(peer)
         if found is None:
@@ -258,7 +258,7 @@ class ApacheMasters:
         link, channel = found
         match message:
             case sm.RegisteredWorker():
-                await self._handle_registered(link, peer, message)
+                await self._handle_registration_confirmed(link, peer, message)
             case sm.MasterInStandby():
                 if link.role != "leading":
                     await self._on_message(link, wire.Standby(None))
@@ -272,18 +272,22 @@ class ApacheMasters:
     async def _handle_command(self, link: Link, channel: ApacheMasterChannel, message: sm.Message, stream: bytes) -> None:
         epoch = channel.epoch
         if epoch is None or link.connection is not channel:
-            log.warning("event=refused_command master=%s message=%s why=this master is not the leader", link.name, type(message).__name__)
+            log.warning(
+                "event=refused_command master=%s message=%s why=this master is not the leader", link.host_and_port, type(message).__name__
+            )
             return
         match message:
-            case sm.LaunchExecutor() | sm.KillExecutor() if message.master_url != channel.url:
-                log.warning("event=refused_command master=%s named=%s", link.name, json.dumps(message.master_url))
+            case sm.LaunchExecutor() | sm.KillExecutor() if message.master_url != channel.master_url:
+                log.warning("event=refused_command master=%s named=%s", link.host_and_port, json.dumps(message.master_url))
             case sm.LaunchExecutor():
                 ref = ProcessRef("executor", message.app_id, message.exec_id)
-                described = ApplicationDescription(message.app_id, spark_line=self._line_of(stream, channel), payload=stream)
+                described = ApplicationDescription(
+                    message.app_id, spark_line=self._spark_version_for_launch(stream, channel), payload=stream
+                )
                 order = wire.LaunchExecutor(epoch, ref, message.rp_id, message.cores, message.memory, described, message.resources)
                 await self._on_message(link, order)
             case sm.LaunchDriver():
-                await self._launch_driver(link, channel, epoch, message, self._line_of(stream, channel))
+                await self._launch_driver(link, channel, epoch, message, self._spark_version_for_launch(stream, channel))
             case sm.KillExecutor():
                 await self._on_message(
                     link, wire.End(epoch, ProcessRef("executor", message.app_id, message.exec_id), "killed by the Master")
@@ -295,41 +299,41 @@ class ApacheMasters:
             case sm.DecommissionWorker():
                 await self._on_message(link, wire.Decommission(epoch))
             case _:
-                log.warning("event=unexpected_message master=%s message=%s", link.name, type(message).__name__)
+                log.warning("event=unexpected_message master=%s message=%s", link.host_and_port, type(message).__name__)
 
     async def _launch_driver(self, link: Link, channel: ApacheMasterChannel, epoch: Epoch, message: sm.LaunchDriver, line: str) -> None:
         try:
-            description = describe(message.driver_desc, line, b"")
+            description = from_spark_driver_description(message.driver_desc, line, b"")
         except InvalidSubmission as error:
             channel.peer.send(MASTER, sm.DriverStateChanged(message.driver_id, "ERROR", str(error)))
             return
         await self._on_message(link, wire.LaunchDriver(epoch, ProcessRef("driver", message.driver_id, 1), description, message.resources))
 
-    async def _handle_registered(self, link: Link, peer: Peer, message: sm.RegisteredWorker) -> None:
+    async def _handle_registration_confirmed(self, link: Link, peer: Peer, message: sm.RegisteredWorker) -> None:
         """Handle a Master's confirmation of this worker's registration.
 
         A confirmation that is marked as a duplicate may come from a Master that is still recovering. That Master is accepted as the leader
         only after SETTLE_S seconds, so that its MasterChanged message can arrive first.
         """
-        if self._followed(link, peer) and message.duplicate:
+        if self._is_following_master(link, peer) and message.duplicate:
             return  # This Master already has the worker's process list.
         if not message.duplicate:
-            await self._follow(peer, message.master, message.master_web_ui_url, changed=False)
+            await self._follow_master(peer, message.master, message.master_web_ui_url, changed=False)
         elif link not in self._duplicate_waits:
-            task = self._duplicate_waits[link] = self._tasks.spawn(self._wait_for_change(link, peer, message))
+            task = self._duplicate_waits[link] = self._tasks.spawn(self._follow_master_after_delay(link, peer, message))
             task.add_done_callback(lambda _: self._duplicate_waits.pop(link, None))
 
-    async def _wait_for_change(self, link: Link, peer: Peer, message: sm.RegisteredWorker) -> None:
+    async def _follow_master_after_delay(self, link: Link, peer: Peer, message: sm.RegisteredWorker) -> None:
         await asyncio.sleep(SETTLE_S)
-        if not peer.closing and not self._followed(link, peer):
-            await self._follow(peer, message.master, message.master_web_ui_url, changed=False)
+        if not peer.is_closing and not self._is_following_master(link, peer):
+            await self._follow_master(peer, message.master, message.master_web_ui_url, changed=False)
 
     @staticmethod
-    def _followed(link: Link, peer: Peer) -> bool:
+    def _is_following_master(link: Link, peer: Peer) -> bool:
         now = link.connection
-        return isinstance(now, ApacheMasterChannel) and not now.closing and (now.changed or (now.peer is peer and now.epoch is not None))
+        return isinstance(now, ApacheMasterChannel) and not now.is_closing and (now.changed or (now.peer is peer and now.epoch is not None))
 
-    async def _follow(self, peer: Peer, master: sm.Ref, web_ui: str, *, changed: bool) -> None:
+    async def _follow_master(self, peer: Peer, master: sm.Ref, web_ui: str, *, changed: bool) -> None:
         """Accept a Master as the leader.
 
         This is called when the Master confirms the worker's registration, or announces its election with MasterChanged (`changed`).
@@ -341,12 +345,12 @@ class ApacheMasters:
         if link is None and peer in self._channels:
             link = self._channels[peer][0]  # The Master advertises a host name that differs from the worker's configuration.
         if link is None:  # This Master was added to the cluster after the worker started.
-            if len(self._learned) >= LEARNED and not self._forget_one():
+            if len(self._learned) >= LEARNED and not self._evict_oldest_discovered_master():
                 log.warning("event=too_many_masters master=%s", json.dumps(str(where)))
                 return
             link = Link(where.host, where.port)
             self.links.append(link)
-            self._learned[link] = self._tasks.spawn(self._maintain(link))
+            self._learned[link] = self._tasks.spawn(self._keep_registered(link))
         channel = ApacheMasterChannel(self, link, peer, master, changed)
         seen = self._seen()
         self._number = 1 + max(self._number, seen.number if seen is not None and seen.cluster_id == CLUSTER else 0)
@@ -355,7 +359,7 @@ class ApacheMasters:
         link.connection, link.problem, link.attempts = channel, "", 0
         await self._on_message(link, wire.Leading(channel.epoch, MasterAddress(where.host, where.port, web_ui, "")))
 
-    def _forget_one(self) -> bool:
+    def _evict_oldest_discovered_master(self) -> bool:
         """Stop tracking the oldest disconnected Master that is not in the configuration. Return False if there is no such Master."""
         old = next((link for link in self._learned if link.connection is None), None)
         if old is None:
@@ -365,7 +369,7 @@ class ApacheMasters:
         self.links.remove(old)
         return True
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         """Handle a closed connection."""
         found = self._channels.pop(peer, None)
         if found is None:
@@ -379,13 +383,13 @@ class ApacheMasters:
 
     # --- messages to Masters
 
-    def send_translated(self, link: Link, channel: ApacheMasterChannel, message: wire.Message) -> None:
+    def translate_and_send(self, link: Link, channel: ApacheMasterChannel, message: wire.Message) -> None:
         """Translate a worker message to Spark's protocol and send it."""
-        me = self._env.ref(WORKER)
+        me = self._env.endpoint_ref(WORKER)
         match message:
             case wire.Register():
-                self._latest_state(channel, message)
-                self._tasks.spawn(self._accepted(link, channel, message))
+                self._send_process_list(channel, message)
+                self._tasks.spawn(self._complete_registration(link, channel, message))
             case wire.Journal(entries):
                 self._reports.put_nowait((channel, link, entries))
             case wire.Heartbeat():
@@ -393,7 +397,7 @@ class ApacheMasters:
             case wire.Decommissioned():
                 channel.peer.send(MASTER, sm.WorkerDecommissioning(self._info().id, me))
 
-    def _latest_state(self, channel: ApacheMasterChannel, message: wire.Register) -> None:
+    def _send_process_list(self, channel: ApacheMasterChannel, message: wire.Register) -> None:
         live = [item for item in message.processes if item.state in LIVE]
         ended = {item.ref for item in message.processes if item.state not in LIVE}
         executors = tuple(
@@ -413,39 +417,39 @@ class ApacheMasters:
         else:
             channel.peer.send(MASTER, sm.WorkerLatestState(message.worker.id, executors, drivers))
 
-    async def _accepted(self, link: Link, channel: ApacheMasterChannel, message: wire.Register) -> None:
+    async def _complete_registration(self, link: Link, channel: ApacheMasterChannel, message: wire.Register) -> None:
         if channel.epoch is None:
             return
         await self._on_message(link, wire.Accepted(channel.epoch))
         if message.worker.decommissioned:
-            self.send_translated(link, channel, wire.Decommissioned())
+            self.translate_and_send(link, channel, wire.Decommissioned())
         entries = tuple(item for item in message.processes if item.seq)
         self._reports.put_nowait((channel, link, entries))
 
-    async def _report(self) -> None:
+    async def _forward_journal_entries(self) -> None:
         """Report the recorded process state changes (journal entries) to the Master in order, and mark each delivered entry as done."""
         while True:
             channel, link, entries = await self._reports.get()
             for entry in entries:
-                if channel.peer.closing or link.connection is not channel or channel.epoch is None:
+                if channel.peer.is_closing or link.connection is not channel or channel.epoch is None:
                     break
                 try:
-                    await self._send_entry(channel, entry)
+                    await self._send_journal_entry(channel, entry)
                 except (AskFailed, ValueError) as error:  # The entry stays in the journal and is sent again later.
-                    log.warning("event=not_reported process=%s master=%s why=%s", entry.ref, link.name, json.dumps(str(error)))
+                    log.warning("event=not_reported process=%s master=%s why=%s", entry.ref, link.host_and_port, json.dumps(str(error)))
                     break
                 if entry.seq:
                     await self._on_message(link, wire.Ack(channel.epoch, entry.seq))
 
-    async def _send_entry(self, channel: ApacheMasterChannel, entry: ProcessReport) -> None:
+    async def _send_journal_entry(self, channel: ApacheMasterChannel, entry: ProcessReport) -> None:
         ref = entry.ref
         if ref.kind == "executor":
             state = "EXITED" if entry.state == "FINISHED" else entry.state
-            changed = sm.ExecutorStateChanged(ref.owner, ref.number, state, entry.message or None, exit_status(entry.exit_code))
-            await channel.peer.ask(MASTER, changed, ASK_S)
+            changed = sm.ExecutorStateChanged(ref.owner, ref.number, state, entry.message or None, to_java_exit_status(entry.exit_code))
+            await channel.peer.send_request(MASTER, changed, ASK_S)
         elif entry.state not in LIVE:
             state = DRIVER_ENDS.get(entry.state, entry.state)
             channel.peer.send(MASTER, sm.DriverStateChanged(ref.owner, state, entry.message or None))
             # The Master does not acknowledge DriverStateChanged, so send a harmless request after it. Messages arrive in order, so the
             # response to this request proves that DriverStateChanged has arrived.
-            await channel.peer.ask("endpoint-verifier", sm.CheckExistence(MASTER), ASK_S)
+            await channel.peer.send_request("endpoint-verifier", sm.CheckExistence(MASTER), ASK_S)

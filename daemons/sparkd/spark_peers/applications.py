@@ -22,7 +22,7 @@ from .. import audit
 from ..core import events as ev
 from ..core.effects import NotifyApplication
 from ..core.entities import Application
-from ..core.ownership import Denied, admit, runs_as, scoped
+from ..core.ownership import Denied, authorize_new_work, run_as_user_name, scope_key_to_owner
 from ..core.scheduling.queues import ATTEMPT_VARIABLE, DRIVER_VARIABLE, QUEUE_VARIABLE
 from ..core.states import ApplicationState, MasterStatus
 from ..core.values import OR, ApplicationDescription
@@ -31,14 +31,14 @@ from ..rpc.spark import frames
 from ..rpc.spark import messages as sm
 from ..rpc.spark.env import Peer
 from ..rpc.suid.lines import SparkVersion
-from ..shared.secret_keys import public_name
-from .descriptions import default_profile, exit_status, profile
+from ..shared.secret_keys import redact_job_name
+from .descriptions import default_resource_profile, to_java_exit_status, to_resource_profile
 from .detect_version import SparkVersionUnknown, candidate_versions, worker_spark_versions
 from .driver_link import ENDPOINT, RETRY_MAX_S, RETRY_S, DriverLink, Pending, parse_address
-from .driver_page import port_of, version_from_web_ui
+from .driver_page import version_from_web_ui, web_ui_port
 from .interface import GatewayEnv, GatewayMaster
 from .pending import LEASE_S, PendingRegistrations
-from .permissions import actor, may_control, owner_of
+from .permissions import audit_actor, may_control_application, peer_user_name
 
 log = logging.getLogger(__name__)
 
@@ -58,8 +58,8 @@ TRIES_S = 60.0  #: Total seconds that a driver keeps trying to register. The att
 SHOWN = 500  # Text from a peer is truncated to this many characters in the log.
 
 
-def _audit(peer: Peer, message: sm.RegisterApplication, app_id: str, result: audit.Result, detail: str) -> None:
-    audit.record("register", app_id, result, detail, actor(peer, message.app_description.user))
+def _audit_registration(peer: Peer, message: sm.RegisterApplication, app_id: str, result: audit.Result, detail: str) -> None:
+    audit.record("register", app_id, result, detail, audit_actor(peer, message.app_description.user))
 
 
 class Applications:
@@ -74,7 +74,7 @@ class Applications:
         self._unacknowledged: list[DriverLink] = []  # Drivers that were sent MasterChanged and have not acknowledged it yet.
         self._acknowledgement_task: asyncio.Task[None] | None = None
         self._logged_unreachable: set[str] = set()  # Driver addresses that were already logged as unreachable.
-        self._pending = PendingRegistrations(port, env, self._links, self._at, self.register)
+        self._pending = PendingRegistrations(port, env, self._links, self._application_at_address, self.register)
         self.refused = 0
 
     # Messages from drivers
@@ -84,26 +84,26 @@ class Applications:
 
         `since` is the time.monotonic() value when the request first arrived, or 0 for now.
         """
-        if peer.closing:
+        if peer.is_closing:
             return
         since = since or time.monotonic()
         address, asked = message.driver.address, message.app_description
-        if address is None or message.driver.name != ENDPOINT or not frames.is_name(address.host) or not address.port:
-            self._reject(peer, message, f"the driver has no valid address, or its endpoint is not named {ENDPOINT}")
+        if address is None or message.driver.name != ENDPOINT or not frames.is_valid_name(address.host) or not address.port:
+            self._reject_registration(peer, message, f"the driver has no valid address, or its endpoint is not named {ENDPOINT}")
             return
         link = self._by_peer.get(peer)
         if link is not None and link.address != address:
-            self._reject(peer, message, f"this connection already belongs to the driver at {link.address}")
+            self._reject_registration(peer, message, f"this connection already belongs to the driver at {link.address}")
             return
-        link = self._attach(peer, address)
+        link = self._attach_connection(peer, address)
         if self._port.status() is not MasterStatus.ALIVE:
-            self._pending.keep(link, Pending(since, peer, message, stream))
+            self._pending.hold_registration(link, Pending(since, peer, message, stream))
             return
         line = peer.line.name if peer.line is not None else ""
-        if self._env.is_open(peer):
-            several = candidate_versions(peer, worker_spark_versions(self._port.in_memory()))
-            if len(several) < 2 or not port_of(asked.app_ui_url, self._port.settings.web.tls):
-                self._env.spawn(self._detect_version_and_register(peer, message, stream, since))
+        if self._env.needs_version_probe(peer):
+            several = candidate_versions(peer, worker_spark_versions(self._port.in_memory_cluster()))
+            if len(several) < 2 or not web_ui_port(asked.app_ui_url, self._port.settings.web.tls):
+                self._env.spawn_task(self._detect_version_and_register(peer, message, stream, since))
                 return
             # The driver's Spark version is still ambiguous, so record all candidates. The driver's web UI starts after the registration.
             # _resolve_version then reads the exact version from that UI.
@@ -111,84 +111,84 @@ class Applications:
         attempt = asked.command.environment.get(ATTEMPT_VARIABLE, "")
         description = ApplicationDescription(
             name=asked.name,
-            user=owner_of(peer) or asked.user,
+            user=peer_user_name(peer) or asked.user,
             address=str(address),
             max_cores=asked.max_cores,
             initial_executors=asked.initial_executor_limit,
-            profile=default_profile(asked, self._port.settings.policy),
+            profile=default_resource_profile(asked, self._port.settings.policy),
             web_ui=asked.app_ui_url,
             spark_line=line,
             payload=stream,
             queue=asked.command.environment.get(QUEUE_VARIABLE, "").strip(),
             driver_id=asked.command.environment.get(DRIVER_VARIABLE, ""),
-            owner=owner_of(peer),
+            owner=peer_user_name(peer),
             attempt=int(attempt) if attempt.isdecimal() and len(attempt) < 10 else None,
         )
         try:
-            description = self._admitted(description)
+            description = self._authorize_and_assign_queue(description)
         except Denied as error:
-            self._reject(peer, message, str(error))
+            self._reject_registration(peer, message, str(error))
             return
-        if not self._replace(link, peer, description):
-            self._detach(peer, link)
-            self._reject(peer, message, "a driver on another host is already connected with the same address")
+        if not self._replace_previous_application(link, peer, description):
+            self._detach_connection(peer, link)
+            self._reject_registration(peer, message, "a driver on another host is already connected with the same address")
             return
         link.cancel_reconnect_timer()
         try:
-            answer = await self._port.ask(lambda token: ev.RegisterApplication(token, description))
+            answer = await self._port.apply_request(lambda token: ev.RegisterApplication(token, description))
         except (NotAlive, NotDurable) as error:  # No response is needed, because the driver retries after 20 s.
-            _audit(peer, message, "", "unknown" if error.uncertain else "rejected", str(error))
+            _audit_registration(peer, message, "", "unknown" if error.uncertain else "rejected", str(error))
             log.warning("event=application_not_taken driver=%s why=%s", json.dumps(str(address)), json.dumps(str(error)))
-            if self._links.get(link.key) is link and not peer.closing:
-                self._pending.keep(link, Pending(since, peer, message, stream))
+            if self._links.get(link.user_scoped_address) is link and not peer.is_closing:
+                self._pending.hold_registration(link, Pending(since, peer, message, stream))
             return
         if not answer.ok:
-            self._reject(peer, message, answer.message)
+            self._reject_registration(peer, message, answer.message)
             return
-        _audit(peer, message, answer.id, "accepted", description.name)
+        _audit_registration(peer, message, answer.id, "accepted", description.name)
         link.owner = peer if self._by_peer.get(peer) is link else None
 
-    def _admitted(self, description: ApplicationDescription) -> ApplicationDescription:
+    def _authorize_and_assign_queue(self, description: ApplicationDescription) -> ApplicationDescription:
         """Return a registration with the queue that its owner may use. Raises Denied."""
-        owners, cluster = self._port.owners, self._port.in_memory()
+        owners, cluster = self._port.owners, self._port.in_memory_cluster()
         if owners is None or cluster is None:
             return description
-        driver = cluster.driver(description.driver_id)
-        if description.driver_id and (driver is None or runs_as(driver.description.owner) != description.owner):
+        driver = cluster.find_driver(description.driver_id)
+        if description.driver_id and (driver is None or run_as_user_name(driver.description.owner) != description.owner):
             raise Denied(f"{DRIVER_VARIABLE} is {description.driver_id[:80]!r}, which is not a driver of {description.owner}; unset it")
         chosen = description.queue or (driver.description.queue if driver is not None else "")
-        return replace(description, queue=admit(owners.current().users, description.owner, chosen)[1])
+        return replace(description, queue=authorize_new_work(owners.current_users().users, description.owner, chosen)[1])
 
     async def _detect_version_and_register(self, peer: Peer, message: sm.RegisterApplication, stream: bytes, since: float) -> None:
         """Detect the driver's Spark version and then register the application. Executors must run the same version as their driver."""
         try:
-            await self._env.find_line(peer, worker_spark_versions(self._port.in_memory()))
+            await self._env.probe_spark_version(peer, worker_spark_versions(self._port.in_memory_cluster()))
         except SparkVersionUnknown as error:
-            self._reject(peer, message, str(error))
+            self._reject_registration(peer, message, str(error))
             return
         await self.register(peer, message, stream, since)
 
     def _start_version_detection(self, link: DriverLink) -> None:
         """Start detecting an application's Spark version if it is still ambiguous."""
-        known = self._at(link.key)
+        known = self._application_at_address(link.user_scoped_address)
         if known is not None and OR in known.description.spark_line and (link.version_task is None or link.version_task.done()):
-            link.version_task = self._env.spawn(self._resolve_version(link, known))
+            link.version_task = self._env.spawn_task(self._detect_spark_version(link, known))
 
-    async def _resolve_version(self, link: DriverLink, known: Application) -> None:
-        peer, lines = link.owner or link.peer(), known.description.spark_line.split(OR)
+    async def _detect_spark_version(self, link: DriverLink, known: Application) -> None:
+        peer, lines = link.owner or link.newest_open_connection(), known.description.spark_line.split(OR)
         if peer is None:
             return  # Detection restarts when the driver reconnects.
         url, tls = known.description.web_ui, self._port.settings.web.tls
-        line = await version_from_web_ui(peer.host, port_of(url, tls), lines, tls, url.startswith("https://"))
+        line = await version_from_web_ui(peer.host, web_ui_port(url, tls), lines, tls, url.startswith("https://"))
         try:
-            line = line or await self._env.find_line(peer, lines, lines)
+            line = line or await self._env.probe_spark_version(peer, lines, lines)
         except SparkVersionUnknown as error:
-            if not peer.closing:
-                self._port.post(ev.UnregisterApplication(known.id, "FAILED", str(error)))
+            if not peer.is_closing:
+                self._port.post_event(ev.UnregisterApplication(known.id, "FAILED", str(error)))
             return
-        self._port.post(ev.ApplicationLine(known.id, line))
+        self._port.post_event(ev.ApplicationLine(known.id, line))
 
-    def _replace(self, link: DriverLink, peer: Peer, description: ApplicationDescription) -> bool:
+    def _replace_previous_application(self, link: DriverLink, peer: Peer, description: ApplicationDescription) -> bool:
         """If a new driver registers at the address of an existing application, mark that application as finished.
 
         Two drivers cannot listen on one port, so a new driver at this address means that the old driver has exited. A registration is only
@@ -197,30 +197,30 @@ class Applications:
         Return False if the old driver is still connected from a different host. The sender is then claiming an address that it does not
         own. Otherwise return True.
         """
-        known, owner = self._at(link.key), link.owner
+        known, owner = self._application_at_address(link.user_scoped_address), link.owner
         if known is None or peer is owner:
             return True
-        if owner is not None and not owner.closing and owner.host != peer.host:
+        if owner is not None and not owner.is_closing and owner.host != peer.host:
             return False
         if known.description.payload == description.payload and time.time() - known.registered_ms / 1000 < 2 * TRIES_S:
             return True
         # Only `owner` certainly belongs to the old driver, because this master may have dialled the new driver. If that connection closed,
         # Spark would invent an application id (StandaloneSchedulerBackend.disconnected), and the executors could not fetch any block.
         for other in [other for other in link.peers if other is not peer]:
-            self._detach(other, link)
+            self._detach_connection(other, link)
         if owner is not None:
             owner.close()
-        self._port.post(ev.UnregisterApplication(known.id, "FINISHED", "another driver registered at its address"))
+        self._port.post_event(ev.UnregisterApplication(known.id, "FINISHED", "another driver registered at its address"))
         return True
 
-    def _reject(self, peer: Peer, message: sm.RegisterApplication, why: str) -> None:
+    def _reject_registration(self, peer: Peer, message: sm.RegisterApplication, why: str) -> None:
         """Reject an application's registration.
 
         Spark has no rejection message, so this sends ApplicationRemoved. The driver then stops retrying and shows the reason to the user.
         """
         self.refused += 1
-        _audit(peer, message, "", "rejected", why)
-        name, driver = json.dumps(public_name(message.app_description.name)[:200]), json.dumps(str(message.driver.address))
+        _audit_registration(peer, message, "", "rejected", why)
+        name, driver = json.dumps(redact_job_name(message.app_description.name)[:200]), json.dumps(str(message.driver.address))
         log.error("event=application_refused name=%s driver=%s why=%s", name, driver, json.dumps(why))
         peer.send(ENDPOINT, sm.ApplicationRemoved(f"registration rejected: {why}"))
 
@@ -232,10 +232,10 @@ class Applications:
         link = self._by_peer.get(peer)
         if link is not None:
             link.pending = None
-        if may_control(peer, self._port.in_memory(), message.app_id):
-            self._port.post(ev.UnregisterApplication(message.app_id))
+        if may_control_application(peer, self._port.in_memory_cluster(), message.app_id):
+            self._port.post_event(ev.UnregisterApplication(message.app_id))
 
-    def acknowledged(self, peer: Peer, message: sm.MasterChangeAcknowledged) -> None:
+    def handle_master_change_ack(self, peer: Peer, message: sm.MasterChangeAcknowledged) -> None:
         """Handle a driver's response to MasterChanged.
 
         The response contains no application id if the old leader failed before it confirmed the registration, or if a new driver uses the
@@ -246,18 +246,22 @@ class Applications:
         if (
             address is None
             or (link is not None and link.address != address)
-            or not may_control(peer, self._port.in_memory(), message.app_id)
+            or not may_control_application(peer, self._port.in_memory_cluster(), message.app_id)
         ):
             return
-        here, cluster, app_id = self._at(scoped(owner_of(peer), str(address))), self._port.in_memory(), message.app_id
+        here, cluster, app_id = (
+            self._application_at_address(scope_key_to_owner(peer_user_name(peer), str(address))),
+            self._port.in_memory_cluster(),
+            message.app_id,
+        )
         if not app_id:
             if link is not None:
-                self._pending.take_from(link, peer.host)
+                self._pending.process_registration_from_host(link, peer.host)
             return
         if cluster is None or (app_id in cluster.applications and (here is None or here.id != app_id)):
             return  # Ignore the message if this master has no state, or the id does not belong to a driver at this address.
-        link = self._attach(peer, address)
-        if link.owner is None or link.owner.closing or link.owner.host == peer.host:
+        link = self._attach_connection(peer, address)
+        if link.owner is None or link.owner.is_closing or link.owner.host == peer.host:
             link.owner = peer
         link.cancel_reconnect_timer()
         link.retry_s = RETRY_S
@@ -267,10 +271,10 @@ class Applications:
             self._of[app_id] = link
         self._logged_unreachable.discard(str(address))
         if self._port.status() is MasterStatus.ALIVE:
-            link.flush(peer)
+            link.send_buffered_messages(peer)
         if link.owner is peer:
             link.pending = None
-        self._port.post(ev.ApplicationConfirmed(app_id))
+        self._port.post_event(ev.ApplicationConfirmed(app_id))
         self._start_version_detection(link)
 
     async def request_executors(self, peer: Peer, message: sm.RequestExecutors) -> bool:
@@ -280,15 +284,15 @@ class Applications:
         """
         targets = tuple((profile.id, total) for profile, total in message.resource_profile_to_total_execs)
 
-        def event(token: int) -> ev.Event:
-            cluster = self._port.in_memory()
+        def build_request_event(token: int) -> ev.Event:
+            cluster = self._port.in_memory_cluster()
             known = cluster.applications.get(message.app_id) if cluster is not None else None
             default = known.description.profile if known is not None else None
             limited = self._port.settings.policy.memory_limits
-            profiles = tuple(profile(asked, default, limited) for asked, _ in message.resource_profile_to_total_execs)
+            profiles = tuple(to_resource_profile(asked, default, limited) for asked, _ in message.resource_profile_to_total_execs)
             return ev.RequestExecutors(token, message.app_id, targets, profiles)
 
-        return await self._ask_core(peer, event, message.app_id)
+        return await self._submit_to_scheduler(peer, build_request_event, message.app_id)
 
     async def kill_executors(self, peer: Peer, message: sm.KillExecutors) -> bool:
         """Kill the executors that a driver no longer needs. Non-numeric ids are ignored, as in Spark's Master.formatExecutorIds."""
@@ -296,9 +300,9 @@ class Applications:
         if len(ids) < len(message.executor_ids):
             odd = len(message.executor_ids) - len(ids)
             log.error("event=odd_executor_ids application=%s count=%d", json.dumps(message.app_id[:SHOWN]), odd)
-        return await self._ask_core(peer, lambda token: ev.KillExecutors(token, message.app_id, ids), message.app_id)
+        return await self._submit_to_scheduler(peer, lambda token: ev.KillExecutors(token, message.app_id, ids), message.app_id)
 
-    async def _ask_core(self, peer: Peer, event: Callable[[int], ev.Event], app_id: str) -> bool:
+    async def _submit_to_scheduler(self, peer: Peer, event: Callable[[int], ev.Event], app_id: str) -> bool:
         """Pass an executor request or an executor kill to the scheduler, and return whether it succeeded.
 
         The call is retried while the leader cannot write to the state store or is reloading its state. Retrying is safe, because both
@@ -306,15 +310,15 @@ class Applications:
         """
         end = time.monotonic() + ASKED_S
         while True:
-            if not may_control(peer, self._port.in_memory(), app_id):
+            if not may_control_application(peer, self._port.in_memory_cluster(), app_id):
                 return False
             try:
-                answer = await self._port.ask(event)
+                answer = await self._port.apply_request(event)
                 break
             except (NotAlive, NotDurable):
                 # The driver's link is removed when the connection closes or this master loses leadership. Stop retrying in both cases.
                 link = self._by_peer.get(peer)
-                if link is None or not link.app_id or peer.closing or time.monotonic() > end:
+                if link is None or not link.app_id or peer.is_closing or time.monotonic() > end:
                     return False
                 await asyncio.sleep(ASKED_AGAIN_S)
         if not answer.ok:
@@ -323,46 +327,46 @@ class Applications:
             log.warning("event=application_request_refused application=%s why=%s", what, why)
         return answer.ok
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         """Handle a closed connection. If it was an application's last connection, try to reconnect to the driver."""
         link = self._by_peer.get(peer)
         if link is None:
             return
-        self._detach(peer, link)
+        self._detach_connection(peer, link)
         if link.dialling is None:
-            self._after_disconnect(link)
+            self._reconnect_or_drop_link(link)
 
-    def _after_disconnect(self, link: DriverLink) -> None:
+    def _reconnect_or_drop_link(self, link: DriverLink) -> None:
         """Reconnect to a driver, or discard its DriverLink, after a connection has closed or a connection attempt has finished."""
-        if self._awaits_acknowledgement(link):
-            self._start_dialling(link)
+        if self._is_awaiting_driver_ack(link):
+            self._start_connecting_to_driver(link)
             return
-        if link.peer() is not None:
+        if link.newest_open_connection() is not None:
             return
-        if self._port.in_memory() is None:
+        if self._port.in_memory_cluster() is None:
             if not link.app_id:
-                self._drop(link)
+                self._drop_driver_link(link)
             return  # This master is a standby or is still loading its state. It contacts the driver once it is the leader.
-        known = self._at(link.key)
+        known = self._application_at_address(link.user_scoped_address)
         if known is None or known.state is ApplicationState.UNKNOWN:
             # An UNKNOWN application was just loaded from the state store. Dropping its link is safe, because notify() creates a new link
             # when it sends MasterChanged to the driver.
-            self._drop(link)
+            self._drop_driver_link(link)
             return
         if self._of.get(known.id) is not link:  # The driver disconnected before it received its application id.
-            self._finish_disconnected(link)
+            self._finish_disconnected_app(link)
             return
         # Apache's Master would mark the application as finished here (Master.onDisconnected). sparkd reconnects instead, so that the
         # application survives a short network outage. A running driver keeps its port open and accepts MasterChanged from any master.
         self._start_reconnect_timer(link)
-        self._start_dialling(link)
+        self._start_connecting_to_driver(link)
 
     def _start_reconnect_timer(self, link: DriverLink, steps_left: int = RECONNECT_STEPS) -> None:
         link.reconnect_timer = asyncio.get_running_loop().call_later(
-            RECONNECT_TIMEOUT_S / RECONNECT_STEPS, self._reconnect_tick, link, steps_left
+            RECONNECT_TIMEOUT_S / RECONNECT_STEPS, self._count_down_reconnect_timeout, link, steps_left
         )
 
-    def _reconnect_tick(self, link: DriverLink, steps_left: int) -> None:
+    def _count_down_reconnect_timeout(self, link: DriverLink, steps_left: int) -> None:
         """Count down one step of RECONNECT_TIMEOUT_S. When no steps are left, mark the disconnected driver's application as finished.
 
         A step counts only if this master is the active leader (ALIVE).
@@ -371,57 +375,59 @@ class Applications:
         if steps_left:
             self._start_reconnect_timer(link, steps_left)
         else:
-            self._finish_disconnected(link)
+            self._finish_disconnected_app(link)
 
-    def _finish_disconnected(self, link: DriverLink) -> None:
+    def _finish_disconnected_app(self, link: DriverLink) -> None:
         """Finish the application of a driver that has exited or stayed unreachable."""
-        known = self._at(link.key)
+        known = self._application_at_address(link.user_scoped_address)
         link.dialling = None if link.dialling is asyncio.current_task() else link.dialling
-        self._drop(link)
+        self._drop_driver_link(link)
         if known is not None:
-            self._port.post(ev.UnregisterApplication(known.id, "FINISHED", "its driver disconnected"))
+            self._port.post_event(ev.UnregisterApplication(known.id, "FINISHED", "its driver disconnected"))
 
     # Notifications from the scheduler to drivers
 
-    def notify(self, effect: NotifyApplication) -> None:
+    def notify_driver(self, effect: NotifyApplication) -> None:
         """Send a notification to a driver. The caller has just verified that this master is still the leader."""
         link = self._of.get(effect.app_id)
         if effect.notice in ("registered", "master_changed"):
-            link = self._link_for(effect.app_id)
+            link = self._ensure_link_for_application(effect.app_id)
         if link is None:
             return
-        master = self._env.ref("Master")
+        master = self._env.endpoint_ref("Master")
         match effect.notice:
             case "registered":
-                self._send(link, sm.RegisteredApplication(effect.app_id, master))
+                self._send_to_driver(link, sm.RegisteredApplication(effect.app_id, master))
                 self._start_version_detection(link)
             case "master_changed":
-                if link.peer() is None:
-                    self._start_dialling(link)
+                if link.newest_open_connection() is None:
+                    self._start_connecting_to_driver(link)
                 else:
                     link.send(sm.MasterChanged(master, self._port.address().web_ui), False)
                     self._unacknowledged.append(link)
                     if self._acknowledgement_task is None:
-                        self._acknowledgement_task = self._env.spawn(self._redial_unacknowledged())
+                        self._acknowledgement_task = self._env.spawn_task(self._redial_unresponsive_drivers())
             case "executor_added":
                 added = sm.ExecutorAdded(effect.executor_id, effect.worker_id, effect.host, effect.cores, effect.memory_mb)
-                self._send(link, added)
+                self._send_to_driver(link, added)
             case "executor_updated":
-                state, message, code = str(effect.state), effect.message or None, exit_status(effect.exit_code)
-                self._send(link, sm.ExecutorUpdated(effect.executor_id, state, message, code, effect.host or None))
+                state, message, code = str(effect.state), effect.message or None, to_java_exit_status(effect.exit_code)
+                self._send_to_driver(link, sm.ExecutorUpdated(effect.executor_id, state, message, code, effect.host or None))
             case "worker_removed":
-                self._send(link, sm.WorkerRemoved(effect.worker_id, effect.host, effect.message))
+                self._send_to_driver(link, sm.WorkerRemoved(effect.worker_id, effect.host, effect.message))
             case "removed":
-                self._send(link, sm.ApplicationRemoved(f"{effect.state}: {effect.message}" if effect.message else str(effect.state)))
-                self._stop_dialling(link)
+                self._send_to_driver(
+                    link, sm.ApplicationRemoved(f"{effect.state}: {effect.message}" if effect.message else str(effect.state))
+                )
+                self._stop_connecting_to_driver(link)
 
-    def _send(self, link: DriverLink, message: sm.Message) -> None:
-        keep, peer = link.dialling is not None or self._awaits_acknowledgement(link), link.owner or link.peer()
+    def _send_to_driver(self, link: DriverLink, message: sm.Message) -> None:
+        keep, peer = link.dialling is not None or self._is_awaiting_driver_ack(link), link.owner or link.newest_open_connection()
         if not keep and peer is not None:
-            link.flush(peer)
+            link.send_buffered_messages(peer)
         link.send(message, keep)
 
-    async def _redial_unacknowledged(self) -> None:
+    async def _redial_unresponsive_drivers(self) -> None:
         """Open a new connection to each driver that has not acknowledged MasterChanged in time.
 
         The existing connection may be dead, or may come from another process that claims the driver's address.
@@ -430,24 +436,24 @@ class Applications:
             while self._unacknowledged:
                 batch, self._unacknowledged = self._unacknowledged, []
                 await asyncio.sleep(ANSWER_S)
-                for link in filter(self._awaits_acknowledgement, batch):
-                    self._start_dialling(link)
+                for link in filter(self._is_awaiting_driver_ack, batch):
+                    self._start_connecting_to_driver(link)
         finally:
             self._acknowledgement_task = None
 
     # Leadership changes
 
-    def leading(self) -> None:
+    def handle_leadership_gained(self) -> None:
         """Process the registrations that arrived while this master was not ALIVE. Called when it starts or resumes serving as leader."""
         for link in list(self._links.values()):
-            if link.peer() is None and link.dialling is None:
-                self._drop(link)
-        self._pending.take()
+            if link.newest_open_connection() is None and link.dialling is None:
+                self._drop_driver_link(link)
+        self._pending.process_held_registrations()
 
-    def deposed(self) -> None:
+    def handle_leadership_lost(self) -> None:
         """Close the connections of every DriverLink, so that the drivers wait for MasterChanged from the next leader."""
         for link in list(self._links.values()):
-            self._drop(link)
+            self._drop_driver_link(link)
 
     # DriverLink objects, each of which groups the connections of one driver
 
@@ -456,19 +462,19 @@ class Applications:
         link = self._of.get(app_id)
         return link.owner if link is not None else None
 
-    def _at(self, address: str) -> Application | None:
+    def _application_at_address(self, address: str) -> Application | None:
         """Return the active application of the driver at an address, which is scoped to the owner."""
-        cluster = self._port.in_memory()
-        return cluster.application_at(address) if cluster is not None else None
+        cluster = self._port.in_memory_cluster()
+        return cluster.find_application_by_address(address) if cluster is not None else None
 
-    def _link_for(self, app_id: str) -> DriverLink | None:
+    def _ensure_link_for_application(self, app_id: str) -> DriverLink | None:
         """Return the DriverLink (the driver's connections) of an active application. The link is created if it does not exist."""
-        cluster = self._port.in_memory()
-        known = cluster.application(app_id) if cluster is not None else None
-        address = parse_address(known.description.address) if known is not None and not known.state.final else None
+        cluster = self._port.in_memory_cluster()
+        known = cluster.find_application(app_id) if cluster is not None else None
+        address = parse_address(known.description.address) if known is not None and not known.state.is_final else None
         if known is None or address is None:
             return None
-        link = self._link_at(address, known.description.owner)
+        link = self._ensure_link_for_address(address, known.description.owner)
         if link.app_id != app_id:
             if self._of.get(link.app_id) is link:
                 del self._of[link.app_id]
@@ -477,29 +483,29 @@ class Applications:
         self._of[app_id] = link
         return link
 
-    def _link_at(self, address: sm.Address, owner: str) -> DriverLink:
+    def _ensure_link_for_address(self, address: sm.Address, owner: str) -> DriverLink:
         link = DriverLink(address, user=owner)
-        return self._links.setdefault(link.key, link)
+        return self._links.setdefault(link.user_scoped_address, link)
 
-    def _attach(self, peer: Peer, address: sm.Address) -> DriverLink:
+    def _attach_connection(self, peer: Peer, address: sm.Address) -> DriverLink:
         """Associate a connection with the driver at `address`. The connection must not belong to another driver."""
-        link = self._link_at(address, owner_of(peer))
+        link = self._ensure_link_for_address(address, peer_user_name(peer))
         if peer not in self._by_peer:
             self._by_peer[peer] = link
             link.peers.append(peer)
         return link
 
-    def _detach(self, peer: Peer, link: DriverLink) -> None:
+    def _detach_connection(self, peer: Peer, link: DriverLink) -> None:
         del self._by_peer[peer]
         link.peers.remove(peer)
         link.owner = None if link.owner is peer else link.owner
         if link.pending is not None and link.pending.peer is peer:
             link.pending = None
 
-    def _drop(self, link: DriverLink) -> None:
+    def _drop_driver_link(self, link: DriverLink) -> None:
         """Discard a driver's DriverLink and close its connections."""
-        if self._links.get(link.key) is link:
-            del self._links[link.key]
+        if self._links.get(link.user_scoped_address) is link:
+            del self._links[link.user_scoped_address]
         if self._of.get(link.app_id) is link:
             del self._of[link.app_id]
         self._logged_unreachable.discard(str(link.address))
@@ -508,57 +514,57 @@ class Applications:
             link.dialling.cancel()
             link.dialling = None
         for peer in list(link.peers):
-            self._detach(peer, link)
+            self._detach_connection(peer, link)
             peer.close()
 
-    def _stop_dialling(self, link: DriverLink) -> None:
+    def _stop_connecting_to_driver(self, link: DriverLink) -> None:
         """Stop the connection attempts to the driver of an application that was removed. Existing connections stay open."""
         if link.dialling is not None:
-            self._drop(link)
+            self._drop_driver_link(link)
 
     # Outgoing connections
 
-    def _start_dialling(self, link: DriverLink) -> None:
+    def _start_connecting_to_driver(self, link: DriverLink) -> None:
         """Start a task that connects to a driver and sends MasterChanged, unless that task is already running."""
         if link.dialling is None:
-            link.dialling = self._env.spawn(self._dial(link))
+            link.dialling = self._env.spawn_task(self._connect_with_retries(link))
 
-    async def _dial(self, link: DriverLink) -> None:
+    async def _connect_with_retries(self, link: DriverLink) -> None:
         """Retry connecting until it succeeds, the driver acknowledges on another connection, or the application is removed."""
         reached = False
         try:
             # `retry_s` stays above its initial value until the driver acknowledges. Back off if an earlier attempt got no response.
             if link.retry_s > RETRY_S:
-                await self._pause(link)
-            while not reached and self._awaits_acknowledgement(link):
+                await self._sleep_with_backoff(link)
+            while not reached and self._is_awaiting_driver_ack(link):
                 async with self._slots:
-                    why = await self._dial_once(link)
+                    why = await self._try_connect_to_driver(link)
                 reached = not why
                 if link.reconnect_timer is not None and why == CLOSED:
-                    self._finish_disconnected(link)
+                    self._finish_disconnected_app(link)
                     return
                 if why:
-                    self._unreachable(link, why)
-                    await self._pause(link)
+                    self._report_unreachable_driver(link, why)
+                    await self._sleep_with_backoff(link)
         finally:
             if link.dialling is asyncio.current_task():
                 link.dialling = None
-        if link.dialling is None and self._links.get(link.key) is link:
-            peer = link.peer()
+        if link.dialling is None and self._links.get(link.user_scoped_address) is link:
+            peer = link.newest_open_connection()
             if peer is None or not reached:
-                self._after_disconnect(link)
-            elif not self._awaits_acknowledgement(link) and self._port.status() is MasterStatus.ALIVE:
-                link.flush(link.owner or peer)
+                self._reconnect_or_drop_link(link)
+            elif not self._is_awaiting_driver_ack(link) and self._port.status() is MasterStatus.ALIVE:
+                link.send_buffered_messages(link.owner or peer)
 
-    async def _pause(self, link: DriverLink) -> None:
+    async def _sleep_with_backoff(self, link: DriverLink) -> None:
         await asyncio.sleep(link.retry_s * random.uniform(0.5, 1.0))  # noqa: S311 jitter
         link.retry_s = min(link.retry_s * 1.6, RETRY_MAX_S)
 
-    async def _dial_once(self, link: DriverLink) -> str:
+    async def _try_connect_to_driver(self, link: DriverLink) -> str:
         """Make one connection attempt. Return the reason for the failure, or "" on success."""
-        user = self._port.owners.last_known(link.user) if self._port.owners is not None else None
+        user = self._port.owners.last_known_user(link.user) if self._port.owners is not None else None
         try:
-            peer = await self._env.dial(link.address, self._line(link), DIAL_S, user)
+            peer = await self._env.connect_to_peer(link.address, self._driver_spark_version(link), DIAL_S, user)
         except TimeoutError:
             return f"connection timed out after {DIAL_S:g} s"
         except OSError as error:
@@ -568,46 +574,46 @@ class Applications:
         # The leader may act only while its lease is valid, that is, shortly after a confirmed write to the state store. If the lease has
         # expired, wait until it is renewed or this master loses leadership.
         while self._port.status() is not MasterStatus.ALIVE:
-            if not self._awaits_acknowledgement(link) or peer.closing:
+            if not self._is_awaiting_driver_ack(link) or peer.is_closing:
                 break
             await asyncio.sleep(LEASE_S)
-        if not self._awaits_acknowledgement(link):
+        if not self._is_awaiting_driver_ack(link):
             peer.close()
             return ""
-        if peer.closing:
+        if peer.is_closing:
             return "the driver closed the connection"
         link.dialling = None
         link.retry_s = min(link.retry_s * 1.6, RETRY_MAX_S)  # The delay is reset when the driver acknowledges.
         self._by_peer[peer] = link
         link.peers.append(peer)
-        peer.send(ENDPOINT, sm.MasterChanged(self._env.ref("Master"), self._port.address().web_ui))
-        link.flush(peer)
+        peer.send(ENDPOINT, sm.MasterChanged(self._env.endpoint_ref("Master"), self._port.address().web_ui))
+        link.send_buffered_messages(peer)
         return ""
 
-    def _awaits_acknowledgement(self, link: DriverLink) -> bool:
+    def _is_awaiting_driver_ack(self, link: DriverLink) -> bool:
         """Return whether this master is still waiting for the link's driver to acknowledge it as the leader."""
-        cluster = self._port.in_memory()
+        cluster = self._port.in_memory_cluster()
         known = cluster.applications.get(link.app_id) if cluster is not None else None
         waits = link.reconnect_timer is not None or (known is not None and known.state is ApplicationState.UNKNOWN)
         return known is not None and waits and self._of.get(link.app_id) is link
 
-    def _line(self, link: DriverLink) -> SparkVersion | None:
-        cluster = self._port.in_memory()
-        known = cluster.application(link.app_id) if cluster is not None else None
-        return self._env.lines.named(known.description.spark_line.rpartition(OR)[2]) if known is not None else None
+    def _driver_spark_version(self, link: DriverLink) -> SparkVersion | None:
+        cluster = self._port.in_memory_cluster()
+        known = cluster.find_application(link.app_id) if cluster is not None else None
+        return self._env.lines.find_version_by_name(known.description.spark_line.rpartition(OR)[2]) if known is not None else None
 
-    def _unreachable(self, link: DriverLink, why: str) -> None:
+    def _report_unreachable_driver(self, link: DriverLink, why: str) -> None:
         address = str(link.address)
         if address not in self._logged_unreachable:
             self._logged_unreachable.add(address)
             log.error("event=driver_unreachable application=%s driver=%s why=%s", link.app_id, json.dumps(address), json.dumps(why))
-            self._port.post(ev.ApplicationUnreachable(link.app_id, f"{address}: {why}"))
+            self._port.post_event(ev.ApplicationUnreachable(link.app_id, f"{address}: {why}"))
 
-    def figures(self) -> dict[str, float]:
+    def collect_metrics(self) -> dict[str, float]:
         """Return gauges and counters by metric name."""
         links = list(self._of.values())
         return {
-            "applications_connected": sum(link.peer() is not None for link in links),
+            "applications_connected": sum(link.newest_open_connection() is not None for link in links),
             "drivers_unreachable": sum(link.dialling is not None for link in links),
             "applications_refused_total": self.refused,
         }

@@ -27,7 +27,7 @@ class SecretInArguments(ValueError):
     """A submission has the secret in an argument or a variable from which it cannot be removed. The message is shown to the user."""
 
 
-def without_secret(description: DriverDescription, auth: SparkAuth | None) -> DriverDescription:
+def remove_secret_from_submission(description: DriverDescription, auth: SparkAuth | None) -> DriverDescription:
     """Return a submission without the secret in its properties, JVM options, environment and payload. Raises SecretInArguments.
 
     `auth` holds the cluster's secret. The submission may carry a different secret, which is removed too. On an open cluster, a plain
@@ -37,7 +37,7 @@ def without_secret(description: DriverDescription, auth: SparkAuth | None) -> Dr
         return description
     eraser = _Eraser(auth, description.environment)
     # Removing a part of an argument would silently change the program's input, so the submission is rejected instead.
-    if auth is not None and any(eraser.text(text) != text for text in (*description.argv, *description.arguments)):
+    if auth is not None and any(eraser.erase_from_text(text) != text for text in (*description.argv, *description.arguments)):
         raise SecretInArguments(
             f"The submission's arguments contain the value of {SECRET_KEY}, which would be visible in the process list and the web UI. "
             "Remove the secret from the arguments. The worker supplies the secret to the driver."
@@ -50,25 +50,25 @@ def without_secret(description: DriverDescription, auth: SparkAuth | None) -> Dr
         )
     return replace(
         description,
-        properties=eraser.mapping(description.properties),
-        environment=eraser.mapping(description.environment),
-        java_options=tuple(eraser.text(option) for option in description.java_options if not option.startswith(_OPTION)),
-        payload=eraser.stream(description.payload),
+        properties=eraser.erase_from_mapping(description.properties),
+        environment=eraser.erase_from_mapping(description.environment),
+        java_options=tuple(eraser.erase_from_text(option) for option in description.java_options if not option.startswith(_OPTION)),
+        payload=eraser.erase_from_java_stream(description.payload),
     )
 
 
-def registration_without_secret(stream: bytes, environment: Mapping[str, str], auth: SparkAuth | None) -> bytes:
+def remove_secret_from_registration(stream: bytes, environment: Mapping[str, str], auth: SparkAuth | None) -> bytes:
     """Return a serialized RegisterApplication without the secret. `environment` is the executor environment in that message."""
-    return _Eraser(auth, environment).stream(stream)
+    return _Eraser(auth, environment).erase_from_java_stream(stream)
 
 
-def replace_strings(stream: bytes, erase: Callable[[str], str]) -> bytes:
+def replace_strings_in_java_stream(stream: bytes, erase: Callable[[str], str]) -> bytes:
     """Return a Java stream in which `erase` has been applied to every string."""
-    root = reader.read(stream)
+    root = reader.deserialize(stream)
     pending, seen = [root], {id(root)}
     erased: dict[str, str] = {}  # A stream can refer to one long string many times, so each distinct string is processed once.
 
-    def visit(node: Node) -> Node:
+    def visit_graph_node(node: Node) -> Node:
         if type(node) is str:
             if node not in erased:
                 erased[node] = erase(node)
@@ -82,11 +82,11 @@ def replace_strings(stream: bytes, erase: Callable[[str], str]) -> bytes:
         node = pending.pop()
         if isinstance(node, JavaObject):
             for part in node.data:
-                part.values = {name: visit(value) for name, value in part.values.items()}
-                part.annotations = [visit(value) for value in part.annotations]
+                part.values = {name: visit_graph_node(value) for name, value in part.values.items()}
+                part.annotations = [visit_graph_node(value) for value in part.annotations]
         elif isinstance(node, JavaArray) and isinstance(node.values, list):
-            node.values = [visit(value) for value in node.values]
-    return writer.write(root)
+            node.values = [visit_graph_node(value) for value in node.values]
+    return writer.serialize(root)
 
 
 class _Eraser:
@@ -103,32 +103,32 @@ class _Eraser:
         return [
             name
             for name, text in self._environment.items()
-            if self.literal and not _names_secret(name) and self.literal in _ASSIGNMENT.sub("", text)
+            if self.literal and not _is_secret_setting_name(name) and self.literal in _ASSIGNMENT.sub("", text)
         ]
 
-    def text(self, text: str) -> str:
+    def erase_from_text(self, text: str) -> str:
         text = _ASSIGNMENT.sub("", text) if SECRET_KEY in text else text
         return text.replace(self.literal, "") if self.literal else text
 
-    def mapping(self, values: Mapping[str, str]) -> dict[str, str]:
-        return {name: self.text(text) for name, text in values.items() if not _names_secret(name)}
+    def erase_from_mapping(self, values: Mapping[str, str]) -> dict[str, str]:
+        return {name: self.erase_from_text(text) for name, text in values.items() if not _is_secret_setting_name(name)}
 
-    def stream(self, stream: bytes) -> bytes:
+    def erase_from_java_stream(self, stream: bytes) -> bytes:
         """Return a valid Java stream with the secret erased from all strings. A stream without a secret is returned unchanged."""
         if not any(mutf.encode(text) in stream for text in (SECRET_KEY, SECRET_VARIABLE, self.literal) if text):
             return stream
-        return replace_strings(stream, self._string)
+        return replace_strings_in_java_stream(stream, self._erase_from_java_string)
 
-    def _string(self, text: str) -> str:
+    def _erase_from_java_string(self, text: str) -> str:
         name, equals, _ = text.partition("=")
         if equals and name.startswith("-Dspark.") and name.endswith(SECRET_VARIABLE):  # For example, spark.executorEnv.NAME.
             return f"{name}="
         # The value of a single JVM option may contain spaces. In a variable, a space starts the next option.
         if text.startswith(_OPTION) and text not in self._values:
             return _OPTION
-        return "" if text == self._variable else self.text(text)
+        return "" if text == self._variable else self.erase_from_text(text)
 
 
-def _names_secret(name: str) -> bool:
+def _is_secret_setting_name(name: str) -> bool:
     """Return whether Spark reads the secret from this property or variable."""
     return name == SECRET_KEY or name.endswith(SECRET_VARIABLE)

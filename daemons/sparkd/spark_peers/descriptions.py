@@ -8,12 +8,19 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..core import computed_executors, sizes
-from ..core.memory_limits import OFF_HEAP, OVERHEAD, PYTHON, limited_profile
-from ..core.values import DriverDescription, Policy, ResourceProfile, exit_status
+from ..core.memory_limits import OFF_HEAP, OVERHEAD, PYTHON, profile_with_memory_limit
+from ..core.values import DriverDescription, Policy, ResourceProfile, to_java_exit_status
 from ..processes.launching.launch import MODULE_OPTIONS, WRAPPER
 from ..rpc.spark import messages as sm
 
-__all__ = ["InvalidSubmission", "default_profile", "describe", "driver_desc", "exit_status", "profile"]
+__all__ = [
+    "InvalidSubmission",
+    "default_resource_profile",
+    "from_spark_driver_description",
+    "to_java_exit_status",
+    "to_resource_profile",
+    "to_spark_driver_description",
+]
 
 #: The first two arguments of Spark's DriverWrapper class. The worker replaces these placeholders when it starts the driver.
 PLACEHOLDERS = ("{{WORKER_URL}}", "{{USER_JAR}}")
@@ -25,7 +32,7 @@ class InvalidSubmission(Exception):
     """A submission is invalid. The message is shown to the user."""
 
 
-def profile(asked: sm.Profile, default: ResourceProfile | None = None, limited: bool = False) -> ResourceProfile:
+def to_resource_profile(asked: sm.Profile, default: ResourceProfile | None = None, limited: bool = False) -> ResourceProfile:
     """Convert a Spark resource profile to sparkd's ResourceProfile (see Spark's ApplicationInfo.createResourceDescForResourceProfile).
 
     Unset cores and memory are inherited from the application's default profile. Custom resources are not inherited. If `limited` is true,
@@ -35,17 +42,19 @@ def profile(asked: sm.Profile, default: ResourceProfile | None = None, limited: 
     cores = default.cores if asked.cores is None else asked.cores
     memory_mb = (default.heap_mb or default.memory_mb) if asked.memory is None else asked.memory
     result = ResourceProfile(asked.id, cores, memory_mb, {name: amount for name, amount in asked.resources.items() if amount})
-    return limited_profile(result, asked.other_memory, default) if limited and memory_mb > 0 else result
+    return profile_with_memory_limit(result, asked.other_memory, default) if limited and memory_mb > 0 else result
 
 
-def default_profile(application: sm.AppDescription, policy: Policy) -> ResourceProfile:
+def default_resource_profile(application: sm.AppDescription, policy: Policy) -> ResourceProfile:
     """Return the size of an application's executors. Computed sizes are adapted to the settings that the program has changed."""
-    result = profile(application.default_profile, None, policy.memory_limits)
-    computed = computed_executors.of(_size_properties(application), policy.default_cores, policy.memory_limits)
-    return replace(computed_executors.resized(result, computed), computed=computed) if computed else result
+    result = to_resource_profile(application.default_profile, None, policy.memory_limits)
+    computed = computed_executors.executor_from_properties(
+        _executor_size_properties(application), policy.default_cores, policy.memory_limits
+    )
+    return replace(computed_executors.resize_resource_profile(result, computed), computed=computed) if computed else result
 
 
-def _size_properties(application: sm.AppDescription) -> dict[str, str]:
+def _executor_size_properties(application: sm.AppDescription) -> dict[str, str]:
     """Return the Spark properties from which the driver has built its default profile. A registration does not contain the properties."""
     asked = application.default_profile
     properties: dict[str, object] = {
@@ -66,7 +75,7 @@ def _size_properties(application: sm.AppDescription) -> dict[str, str]:
     return {key: str(value) for key, value in properties.items()}
 
 
-def driver_desc(asked: DriverDescription) -> sm.DriverDesc:
+def to_spark_driver_description(asked: DriverDescription) -> sm.DriverDesc:
     """Convert a driver description to Spark's form, and add the JVM options in MODULE_OPTIONS.
 
     Raises ValueError if the driver is not a JVM program.
@@ -85,7 +94,7 @@ def driver_desc(asked: DriverDescription) -> sm.DriverDesc:
     return sm.DriverDesc(asked.resource, asked.memory_mb, asked.cores, asked.supervise, command, dict(asked.resource_amounts))
 
 
-def describe(asked: sm.DriverDesc, line: str, stream: bytes) -> DriverDescription:
+def from_spark_driver_description(asked: sm.DriverDesc, line: str, stream: bytes) -> DriverDescription:
     """Convert a submission from spark-submit to sparkd's driver description. Raises InvalidSubmission."""
     command = asked.command
     if command.main_class != WRAPPER or tuple(command.arguments[:2]) != PLACEHOLDERS or len(command.arguments) < 3:

@@ -33,21 +33,21 @@ class SparkVersionUnknown(Exception):
 
 def worker_spark_versions(cluster: Cluster | None) -> frozenset[str]:
     """Return the Spark versions that the workers have, or an empty set if no cluster state is loaded."""
-    return cluster.spark_lines if cluster is not None else frozenset()
+    return cluster.installed_spark_versions if cluster is not None else frozenset()
 
 
 def candidate_versions(peer: Peer, known: Collection[str]) -> list[str]:
     """Return the Spark versions that match the peer's messages and are in `known`, newest last."""
-    return list(dict.fromkeys(line.name for line in peer.fits if line.name in known))
+    return list(dict.fromkeys(line.name for line in peer.matching_spark_versions if line.name in known))
 
 
-def is_open(peer: Peer, lines: SparkVersions) -> bool:
-    """Return whether a peer's Spark version is still ambiguous, and a probe (`find_line`) could determine it."""
-    fits = [line for line in peer.fits if line in lines.all()]
-    return len({line.name for line in fits}) > 1 and len({_suid(line) for line in fits} - {None}) > 1
+def needs_version_probe(peer: Peer, lines: SparkVersions) -> bool:
+    """Return whether a peer's Spark version is still ambiguous, and a probe (`probe_spark_version`) could determine it."""
+    fits = [line for line in peer.matching_spark_versions if line in lines.all_versions()]
+    return len({line.name for line in fits}) > 1 and len({_probe_class_suid(line) for line in fits} - {None}) > 1
 
 
-async def find_line(peer: Peer, lines: SparkVersions, known: Collection[str], among: Collection[str] = ()) -> str:
+async def probe_spark_version(peer: Peer, lines: SparkVersions, known: Collection[str], among: Collection[str] = ()) -> str:
     """Probe a peer and return its Spark minor version, such as 4.3. Raises SparkVersionUnknown.
 
     Later messages to the peer are encoded for that version.
@@ -57,20 +57,20 @@ async def find_line(peer: Peer, lines: SparkVersions, known: Collection[str], am
 
     Do not await this in a message handler. The handler blocks the connection's reader, so the response would never be read.
     """
-    fits = [line for line in lines.all() if line.name in among] or list(peer.fits)
+    fits = [line for line in lines.all_versions() if line.name in among] or list(peer.matching_spark_versions)
     here = [line for line in fits if line.name in known]
     expected = (here or fits)[-1]
-    peer.settle(expected)
+    peer.set_spark_version(expected)
     try:
-        await peer.ask(VERIFIER, CheckLine("AppClient"), SURE_S if len({line.name for line in here}) > 1 else ANSWER_S)
+        await peer.send_request(VERIFIER, CheckLine("AppClient"), SURE_S if len({line.name for line in here}) > 1 else ANSWER_S)
     except RemoteFailure as error:
         own = _OWN.search(str(error))
-        found = lines.of(CheckLine.telling, int(own[1])) if own else ()
+        found = lines.versions_with_suid(CheckLine.telling, int(own[1])) if own else ()
         others = [line for line in found if line in fits] or list(found) or [line for line in fits if line.name != expected.name]
         if own and others:
             line = next((line for line in reversed(others) if line.name in known), others[-1])
             log.info("event=line_found peer=%s line=%s expected=%s", peer.name, line.name, expected.name)
-            peer.settle(line)
+            peer.set_spark_version(line)
             return line.name
         why = str(error).partition("\n")[0]
     except AskFailed as error:
@@ -86,5 +86,5 @@ async def find_line(peer: Peer, lines: SparkVersions, known: Collection[str], am
     return expected.name
 
 
-def _suid(line: SparkVersion) -> int | None:
-    return line.info(CheckLine.telling).suid if line.has(CheckLine.telling) else None
+def _probe_class_suid(line: SparkVersion) -> int | None:
+    return line.class_metadata(CheckLine.telling).suid if line.has_class(CheckLine.telling) else None

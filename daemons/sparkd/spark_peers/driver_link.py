@@ -7,7 +7,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..core.ownership import scoped
+from ..core.ownership import scope_key_to_owner
 from ..rpc.spark import messages as sm
 
 if TYPE_CHECKING:
@@ -51,13 +51,13 @@ class DriverLink:
     version_task: asyncio.Task[None] | None = None  # Detects the driver's Spark version.
 
     @property
-    def key(self) -> str:
+    def user_scoped_address(self) -> str:
         """The driver's address, scoped to its user."""
-        return scoped(self.user, str(self.address))
+        return scope_key_to_owner(self.user, str(self.address))
 
-    def peer(self) -> Peer | None:
+    def newest_open_connection(self) -> Peer | None:
         """Return the newest open connection, or None."""
-        return next((peer for peer in reversed(self.peers) if not peer.closing), None)
+        return next((peer for peer in reversed(self.peers) if not peer.is_closing), None)
 
     def cancel_reconnect_timer(self) -> None:
         """Cancel the reconnect timeout, if it is running."""
@@ -65,25 +65,25 @@ class DriverLink:
             self.reconnect_timer.cancel()
             self.reconnect_timer = None
 
-    def open_peers(self) -> list[Peer]:
+    def open_connections_per_host(self) -> list[Peer]:
         """Return the newest open connection from each remote host.
 
         Normally there is only the driver's host. Other hosts appear if another client falsely claims this driver's address.
         """
-        return list({peer.host: peer for peer in self.peers if not peer.closing}.values())
+        return list({peer.host: peer for peer in self.peers if not peer.is_closing}.values())
 
     def send(self, message: sm.Message, keep: bool) -> None:
         """Send a message to every host whose connection claims this driver's address.
 
-        The real driver may not have connected yet. If `keep` is true, the message is also buffered, so that `flush` can deliver it later.
+        The real driver may not have connected yet. If `keep` is true, the message is also buffered, so that `send_buffered_messages` can deliver it later.
         """
-        open_peers = self.open_peers()
+        open_peers = self.open_connections_per_host()
         for peer in open_peers:
             peer.send(ENDPOINT, message)
         if keep:
             self.waiting.append((message, frozenset(peer.host for peer in open_peers)))
 
-    def flush(self, peer: Peer) -> None:
+    def send_buffered_messages(self, peer: Peer) -> None:
         """Send the buffered messages to `peer`, which is now known to be the driver. Messages already sent to its host are skipped."""
         while self.waiting:
             message, sent_to = self.waiting.popleft()

@@ -28,7 +28,7 @@ ANSWER_LIMIT = 4096  # Maximum bytes read from a response.
 _VERSION = re.compile(r"([0-9]{1,4}\.[0-9]{1,4})(?:\..*)?")
 
 
-def port_of(web_ui: str, tls: TlsFiles | None = None) -> int:
+def web_ui_port(web_ui: str, tls: TlsFiles | None = None) -> int:
     """Return the port in a driver's web UI URL, or 0 if the master cannot query that URL. An https:// URL requires `tls`."""
     try:
         parts = urlsplit(web_ui)
@@ -47,10 +47,10 @@ async def version_from_web_ui(host: str, port: int, lines: Collection[str], tls:
     """
     import aiohttp  # Imported lazily, because most masters never call this function.
 
-    from ..http.proxy.upstream import application_context
+    from ..http.proxy.upstream import application_tls_context
 
     try:
-        context = await asyncio.to_thread(application_context, tls) if tls else None
+        context = await asyncio.to_thread(application_tls_context, tls) if tls else None
     except OSError:
         return ""
     end, odd = time.monotonic() + OPEN_S, 0
@@ -60,11 +60,11 @@ async def version_from_web_ui(host: str, port: int, lines: Collection[str], tls:
             try:
                 async with session.get(url, allow_redirects=False, ssl=context or True) as answer:
                     location = answer.headers.get("Location", "")
-                    if not https and location.startswith("https://") and port_of(location, tls):
-                        https, port = True, port_of(location, tls)
+                    if not https and location.startswith("https://") and web_ui_port(location, tls):
+                        https, port = True, web_ui_port(location, tls)
                         continue
                     text = await answer.content.read(ANSWER_LIMIT)
-                    if answer.status == HTTPStatus.OK and (found := _line(text)):
+                    if answer.status == HTTPStatus.OK and (found := _parse_minor_version(text)):
                         return found if found in lines else ""
                     odd += STARTING not in text
                     if answer.status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
@@ -78,7 +78,7 @@ async def version_from_web_ui(host: str, port: int, lines: Collection[str], tls:
     return ""
 
 
-def _line(text: bytes) -> str:
+def _parse_minor_version(text: bytes) -> str:
     try:
         version = json.loads(text)["spark"]
     except (ValueError, KeyError, TypeError, RecursionError):

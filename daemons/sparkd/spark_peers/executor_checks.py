@@ -36,13 +36,13 @@ class ExecutorChecks:
         self._master = master
         self._driver_connection = driver_connection
 
-    async def run(self) -> None:
+    async def check_periodically(self) -> None:
         """Repeat the check until the task is cancelled."""
         while True:
             await asyncio.sleep(INTERVAL_S)
-            await self.check()
+            await self.report_missing_executors()
 
-    async def check(self) -> None:
+    async def report_missing_executors(self) -> None:
         """Query the drivers if this master is ALIVE."""
         cluster = self._master.cluster()
         if cluster is not None:
@@ -55,24 +55,24 @@ class ExecutorChecks:
             return
         for executor_id in executor_ids:
             try:
-                missing = await _is_missing(driver, str(executor_id))
+                missing = await _is_executor_missing(driver, str(executor_id))
             except (AskFailed, MessageError) as error:
                 # The next round repeats the query, and the worker timeout still applies.
                 log.debug("event=executor_check_failed application=%s why=%s", app_id, json.dumps(str(error)))
                 return
             if missing:
-                self._master.post(ExecutorMissing(app_id, executor_id))
+                self._master.post_event(ExecutorMissing(app_id, executor_id))
 
 
-async def _is_missing(driver: Peer, executor_id: str) -> bool:
+async def _is_executor_missing(driver: Peer, executor_id: str) -> bool:
     """Return whether an executor can neither run tasks nor serve blocks for its driver.
 
     One query is not enough. An executor gets no tasks while it migrates its blocks, and a failed fetch unregisters the block manager of a
     healthy executor until its next heartbeat.
     """
-    alive = await driver.ask(SCHEDULER_ENDPOINT, IsExecutorAlive(executor_id), TIMEOUT_S)
+    alive = await driver.send_request(SCHEDULER_ENDPOINT, IsExecutorAlive(executor_id), TIMEOUT_S)
     if alive is not False:
         return False
-    block_manager = await driver.ask(STORAGE_ENDPOINT, GetExecutorEndpointRef(executor_id), TIMEOUT_S)
+    block_manager = await driver.send_request(STORAGE_ENDPOINT, GetExecutorEndpointRef(executor_id), TIMEOUT_S)
     # The codec does not decode an Option, and returns only its class name.
     return block_manager == Unknown(scala.NONE)

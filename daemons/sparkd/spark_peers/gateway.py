@@ -25,7 +25,7 @@ from ..util.log_limit import LogLimit
 from ..util.tasks import restart_on_error
 from . import permissions
 from .applications import Applications
-from .auth_secret import registration_without_secret
+from .auth_secret import remove_secret_from_registration
 from .clients import Clients
 from .executor_checks import ExecutorChecks
 from .interface import FromWorker, GatewayEnv, GatewayMaster
@@ -45,7 +45,7 @@ class Gateway:
         lines = lines or SparkVersions(settings.spark_homes, settings.recovery.state_dir / "spark-classes")
         where = port.address()
         owners = port.owners
-        keyring = Keyring(lambda: owners.current().users, self._active_owners) if owners is not None else None
+        keyring = Keyring(lambda: owners.current_users().users, self._active_application_owners) if owners is not None else None
         self._spark = SparkEnv(sm.Address(where.host, where.port), lines, self, auth=settings.spark_auth, keyring=keyring)
         self.admission = self._spark.admission  #: The control protocol shares this policy, because it shares the port.
         self._env = GatewayEnv(self._spark, lines)
@@ -55,41 +55,41 @@ class Gateway:
         self._unexpected = 0
         self._log_limit = LogLimit("odd_message")
 
-    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, first: bytes = b"") -> None:
+    async def serve_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, first: bytes = b"") -> None:
         """Serve a connection that uses Spark's protocol. This is a RawHandler for rpc/control.py."""
-        await self._spark.serve(reader, writer, first)
+        await self._spark.serve_connection(reader, writer, first)
 
-    async def bound(self, port: int) -> None:
+    async def start_on_port(self, port: int) -> None:
         """Record the master's port, load the serialVersionUIDs of the installed Spark releases, and start the executor checks.
 
         Releases for which sparkd has no bundled data are read before any request is served.
         """
         if self._port.settings.spark_homes:
-            await asyncio.to_thread(self._env.lines.prepare)
+            await asyncio.to_thread(self._env.lines.load_unbundled_releases)
             # Read the remaining Spark installations now, in a background thread. Without this, they would be read when the first message
             # with an unknown serialVersionUID arrives, and that read would block the event loop.
-            self._env.spawn(asyncio.to_thread(self._env.lines.complete))
+            self._env.spawn_task(asyncio.to_thread(self._env.lines.load_all_installations))
         self._spark.me = sm.Address(self._port.address().host, port)
         checks = ExecutorChecks(self._port, self.applications.driver_connection)
-        self._env.spawn(restart_on_error(checks.run))
+        self._env.spawn_task(restart_on_error(checks.check_periodically))
 
     async def close(self) -> None:
         """Cancel all tasks and close all connections."""
-        self._env.cancel()
+        self._env.cancel_tasks()
         await self._spark.close()
 
     # Separate users
 
-    def _active_owners(self) -> set[str]:
-        cluster = self._port.in_memory()
+    def _active_application_owners(self) -> set[str]:
+        cluster = self._port.in_memory_cluster()
         return {known.description.owner for known in cluster.applications.values()} if cluster is not None else set()
 
-    def _denial(self, peer: Peer, message: sm.Message) -> str:
+    def _authorize_message(self, peer: Peer, message: sm.Message) -> str:
         """Return why a peer may not send a message of this type, or "". This also updates the role of the peer's user."""
         if self._port.owners is None:
             return ""
-        users, kind = self._port.owners.current(), type(message)
-        why = "the connection has no user" if peer.user is None else permissions.revocation(peer.user, users)
+        users, kind = self._port.owners.current_users(), type(message)
+        why = "the connection has no user" if peer.user is None else permissions.revocation_reason(peer.user, users)
         if peer.user is not None and not why:
             # A user whose entry is missing keeps control of running work, but nothing more.
             peer.user = users.users.get(peer.user.name) or replace(peer.user, role=Role.SUBMITTER, manages=())
@@ -97,43 +97,43 @@ class Gateway:
                 why = f"the user {peer.user.name} with the role {peer.user.role} may not send {kind.__name__}"
         if why:
             self._unexpected += 1
-            audit.record("message", kind.__name__, "rejected", why, permissions.actor(peer))
+            audit.record("message", kind.__name__, "rejected", why, permissions.audit_actor(peer))
         return why
 
-    def close_revoked(self, users: UserList) -> None:
+    def close_revoked_connections(self, users: UserList) -> None:
         """Close the connections whose secret is no longer valid."""
         for peer in list(self._spark.peers):
-            if peer.user is not None and permissions.revocation(peer.user, users):
+            if peer.user is not None and permissions.revocation_reason(peer.user, users):
                 peer.close()
 
     # Handler
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         """Return the endpoint names. The Master endpoint also exists on a standby."""
         return (MASTER,)
 
-    async def received(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:  # noqa: ARG002 Only one endpoint.
+    async def handle_message(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:  # noqa: ARG002 Only one endpoint.
         """Dispatch a one-way message."""
         # An Apache Worker's registration is always rejected with separate users, and its handler sends the reason.
-        if self._denial(peer, message) and not isinstance(message, sm.RegisterWorker):
+        if self._authorize_message(peer, message) and not isinstance(message, sm.RegisterWorker):
             return
         match message:
             case sm.RegisterApplication():
                 auth = self._port.settings.spark_auth if peer.user is None else SparkAuth(peer.user.secret)
-                stream = registration_without_secret(stream, message.app_description.command.environment, auth)
+                stream = remove_secret_from_registration(stream, message.app_description.command.environment, auth)
                 await self.applications.register(peer, message, stream)
             case sm.UnregisterApplication():
                 self.applications.unregister(peer, message)
             case sm.MasterChangeAcknowledged():
-                self.applications.acknowledged(peer, message)
+                self.applications.handle_master_change_ack(peer, message)
             case _ if isinstance(message, FromWorker):
-                await self.workers.received(peer, message, stream)
+                await self.workers.handle_message(peer, message, stream)
             case _:
                 self._unexpected += 1
-                if self._log_limit.admit():
+                if self._log_limit.allow_log_line():
                     log.warning("event=odd_message peer=%s message=%s", peer.name, type(message).__name__)
 
-    async def asked(
+    async def handle_request(
         self,
         peer: Peer,
         endpoint: str,  # noqa: ARG002 There is only one endpoint.
@@ -141,67 +141,67 @@ class Gateway:
         stream: bytes,
     ) -> sm.Message | bool | None:
         """Dispatch a request and return the response, or None to send no response."""
-        if why := self._denial(peer, message):
+        if why := self._authorize_message(peer, message):
             return sm.Failure(why)
-        with audit.acting(permissions.actor(peer)):
-            return await self._respond(peer, message, stream)
+        with audit.attribute_actions(permissions.audit_actor(peer)):
+            return await self._dispatch_request(peer, message, stream)
 
-    async def _respond(self, peer: Peer, message: sm.Message, stream: bytes) -> sm.Message | bool | None:
+    async def _dispatch_request(self, peer: Peer, message: sm.Message, stream: bytes) -> sm.Message | bool | None:
         match message:
             case sm.RequestExecutors():
                 return await self.applications.request_executors(peer, message)
             case sm.KillExecutors():
                 return await self.applications.kill_executors(peer, message)
             case sm.ExecutorStateChanged():
-                return await self.workers.asked(peer, message)
+                return await self.workers.handle_executor_state_change(peer, message)
             case sm.RequestSubmitDriver():
-                return await self.clients.submit(peer, message, stream)
+                return await self.clients.submit_driver(peer, message, stream)
             case sm.RequestDriverStatus():
-                return await self.clients.status(message, peer)
+                return await self.clients.handle_driver_status_request(message, peer)
             case sm.RequestKillDriver():
-                return await self.clients.kill(message, peer)
+                return await self.clients.kill_driver(message, peer)
             case sm.RequestKillAllDrivers():
-                return await self.clients.kill_all()
+                return await self.clients.kill_all_drivers()
             case sm.RequestClearCompletedDriversAndApps():
-                return await self.clients.clear()
+                return await self.clients.clear_completed_jobs()
             case sm.RequestReadyz():
-                return self.clients.ready()
+                return self.clients.is_ready_for_submissions()
             case _:
                 self._unexpected += 1
                 return sm.Failure(f"A sparkd master does not support the request {type(message).__name__}.")
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         """Handle a closed connection."""
-        self.applications.lost(peer)
-        self.workers.lost(peer)
+        self.applications.handle_disconnect(peer)
+        self.workers.handle_disconnect(peer)
 
     # Calls from the master
 
-    def notify(self, effect: NotifyApplication) -> None:
+    def notify_application(self, effect: NotifyApplication) -> None:
         """Send a notification to an application. The caller must first store the change and verify that this master is the leader."""
-        self.applications.notify(effect)
+        self.applications.notify_driver(effect)
 
-    def command(self, effect: Effect) -> bool:
+    def send_worker_command(self, effect: Effect) -> bool:
         """Send a command to a JVM worker. Return False if the command is not for a JVM worker.
 
         The caller must first store the related state change and verify that this master is still the leader.
         """
-        return self.workers.command(effect)
+        return self.workers.send_worker_command(effect)
 
-    def leading(self) -> None:
+    def handle_leadership_gained(self) -> None:
         """Notify the worker and application handlers that this master has become the leader or has resumed as the leader.
 
         Loading the state store can produce scheduler commands. This method is called before those commands are sent.
         """
-        self.workers.leading()
-        self.applications.leading()
+        self.workers.handle_leadership_gained()
+        self.applications.handle_leadership_gained()
 
-    def deposed(self) -> None:
+    def handle_leadership_lost(self) -> None:
         """Close the connections to applications and workers after this master has lost leadership."""
-        self.applications.deposed()
-        self.workers.deposed()
+        self.applications.handle_leadership_lost()
+        self.workers.handle_leadership_lost()
 
-    def figures(self) -> dict[str, float]:
+    def collect_metrics(self) -> dict[str, float]:
         """Return gauges and counters by metric name."""
         counts = self._spark.counts
         return {
@@ -210,6 +210,6 @@ class Gateway:
             "spark_messages_total": counts.messages,
             "spark_messages_refused_total": counts.unreadable + self._unexpected,
             "submissions_refused_total": self.clients.refused,
-            **self.applications.figures(),
-            **self.workers.figures(),
+            **self.applications.collect_metrics(),
+            **self.workers.collect_metrics(),
         }

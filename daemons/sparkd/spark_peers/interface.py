@@ -19,7 +19,7 @@ from ..rpc.spark.env import Peer, SparkEnv
 from ..rpc.suid.lines import SparkVersions
 from ..settings import MasterSettings
 from ..util.tasks import Tasks
-from .detect_version import find_line, is_open
+from .detect_version import needs_version_probe, probe_spark_version
 
 #: The one-way messages that JVM workers send.
 FromWorker = (
@@ -35,10 +35,10 @@ FromWorker = (
 class GatewayOwners(Protocol):
     """The users of a cluster with separate users."""
 
-    def current(self) -> UserList:
+    def current_users(self) -> UserList:
         """Return the contents of the users file."""
 
-    def last_known(self, owner: str) -> User | None:
+    def last_known_user(self, owner: str) -> User | None:
         """Return the latest entry of an owner that had a secret."""
 
 
@@ -63,16 +63,16 @@ class GatewayMaster(Protocol):
     def cluster(self) -> Cluster | None:
         """Return the cluster state, or None unless this master is the active leader."""
 
-    def in_memory(self) -> Cluster | None:
+    def in_memory_cluster(self) -> Cluster | None:
         """Return the leader's in-memory cluster state, even if the leader is not sure that it still leads (its lease has expired).
 
         The state may be stale, so do not use it for responses to clients.
         """
 
-    def post(self, event: Event) -> None:
+    def post_event(self, event: Event) -> None:
         """Submit an event without waiting for its result. The event is dropped if this master is not the leader."""
 
-    async def ask(self, event: Callable[[int], Event]) -> Answer:
+    async def apply_request(self, event: Callable[[int], Event]) -> Answer:
         """Apply a request to the cluster state, and return the scheduler's answer once the change is durable.
 
         `event` is a function that builds the request. Its argument is a unique number, which is used to match the answer to the request.
@@ -82,7 +82,7 @@ class GatewayMaster(Protocol):
     async def barrier(self) -> None:
         """Wait until all posted events are stored. Raises NotAlive, NotDurable."""
 
-    async def settled(self) -> bool:
+    async def wait_until_stored(self) -> bool:
         """Wait until the current in-memory state is stored. Return False as soon as this master is not the leader."""
 
     async def submit(self, description: DriverDescription, request_id: str = "") -> Answer:
@@ -94,13 +94,13 @@ class GatewayMaster(Protocol):
     async def kill_all(self) -> Answer:
         """Kill all drivers, and return the result once the request is stored."""
 
-    async def clear(self) -> Answer:
+    async def clear_completed(self) -> Answer:
         """Remove completed drivers and applications."""
 
-    def version(self) -> int:
+    def state_version(self) -> int:
         """Return a counter that increases whenever the master's status or the cluster state changes."""
 
-    async def changed(self, since: int, timeout_s: float) -> int:
+    async def wait_for_change(self, since: int, timeout_s: float) -> int:
         """Wait until version() exceeds `since`, or for at most `timeout_s` seconds."""
 
 
@@ -112,35 +112,35 @@ class GatewayEnv:
         self._env = env
         self._tasks = Tasks("gateway")
 
-    def ref(self, name: str) -> sm.Ref:
+    def endpoint_ref(self, name: str) -> sm.Ref:
         """Return a reference to the local endpoint with this name."""
-        return self._env.ref(name)
+        return self._env.endpoint_ref(name)
 
-    def likely(self, peer: Peer, known: Collection[str]) -> str:
+    def guess_spark_version(self, peer: Peer, known: Collection[str]) -> str:
         """Guess a peer's Spark version from the versions that match its messages.
 
         Return the newest matching version that is in `known`. If there is none, return the newest matching version, or "" if nothing
         matches.
         """
-        names = [line.name for line in peer.fits]
+        names = [line.name for line in peer.matching_spark_versions]
         return next((name for name in reversed(names) if name in known), names[-1] if names else "")
 
-    def is_open(self, peer: Peer) -> bool:
+    def needs_version_probe(self, peer: Peer) -> bool:
         """Return whether the peer's Spark version is ambiguous and can be resolved by a probe."""
-        return is_open(peer, self.lines)
+        return needs_version_probe(peer, self.lines)
 
-    async def find_line(self, peer: Peer, known: Collection[str], among: Collection[str] = ()) -> str:
+    async def probe_spark_version(self, peer: Peer, known: Collection[str], among: Collection[str] = ()) -> str:
         """Probe the peer's Spark version (see detect_version.py) and return its name. Raises SparkVersionUnknown."""
-        return await find_line(peer, self.lines, known, among)
+        return await probe_spark_version(peer, self.lines, known, among)
 
-    async def dial(self, address: sm.Address, line: Any, timeout_s: float, user: User | None = None) -> Peer:
+    async def connect_to_peer(self, address: sm.Address, line: Any, timeout_s: float, user: User | None = None) -> Peer:
         """Connect to an address with the Spark version `line`, or the newest if it is None. Raises OSError, TimeoutError."""
-        return await self._env.dial(address, line or self.lines.newest, timeout_s, user)
+        return await self._env.connect_to_peer(address, line or self.lines.newest_version, timeout_s, user)
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+    def spawn_task(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Start a background task. Its errors are logged, and `cancel` stops it."""
         return self._tasks.spawn(work)
 
-    def cancel(self) -> None:
+    def cancel_tasks(self) -> None:
         """Cancel all background tasks."""
-        self._tasks.cancel()
+        self._tasks.cancel_all()

@@ -43,7 +43,7 @@ class PendingRegistrations:
         self._port, self._env, self._links, self._at, self._register = port, env, links, at, register
         self._lease_task: asyncio.Task[None] | None = None  # Waits for a paused leader to resume, and then calls take().
 
-    def keep(self, link: DriverLink, pending: Pending) -> None:
+    def hold_registration(self, link: DriverLink, pending: Pending) -> None:
         """Hold a registration until this master becomes the leader or resumes leadership."""
         link.pending = None
         since, peer, message, stream = pending
@@ -57,41 +57,41 @@ class PendingRegistrations:
             link.pending = Pending(since, peer, replace(message, app_description=small), stream)
         # If the cluster state is in memory, this master is not a standby but a leader that is temporarily paused (its lease has expired).
         # Start a task that processes the held registrations when the leader resumes.
-        if self._port.in_memory() is not None and self._lease_task is None:
-            self._lease_task = self._env.spawn(self._wait_for_lease())
+        if self._port.in_memory_cluster() is not None and self._lease_task is None:
+            self._lease_task = self._env.spawn_task(self._process_after_lease_renewal())
 
-    async def _wait_for_lease(self) -> None:
+    async def _process_after_lease_renewal(self) -> None:
         try:
-            while self._port.in_memory() is not None:
+            while self._port.in_memory_cluster() is not None:
                 await asyncio.sleep(LEASE_S)
                 if self._port.status() is MasterStatus.ALIVE:
                     self._lease_task = None
-                    self.take()
+                    self.process_held_registrations()
                     return
         finally:
             if self._lease_task is asyncio.current_task():
                 self._lease_task = None
 
-    def take(self) -> None:
+    def process_held_registrations(self) -> None:
         """Process the waiting registrations, now that this master is the leader."""
         for link in list(self._links.values()):
             if link.pending is None:
                 continue
-            if self._at(link.key) is not None and not link.pending.peer.closing:
+            if self._at(link.user_scoped_address) is not None and not link.pending.peer.is_closing:
                 # An application already exists at this address, so this registration may be a duplicate. Keep holding the registration.
                 # The master sends MasterChanged to the driver, and the driver's response shows whether it still needs an id.
                 continue
-            self._process(link.pending)
+            self._start_registration(link.pending)
             link.pending = None
 
-    def take_from(self, link: DriverLink, host: str) -> None:
+    def process_registration_from_host(self, link: DriverLink, host: str) -> None:
         """Process a link's held registration if it came from `host`, where a driver has reported that it has no application id."""
         if link.pending is not None and link.pending.peer.host == host:
-            self._process(link.pending)
+            self._start_registration(link.pending)
             link.pending = None
 
-    def _process(self, pending: Pending) -> None:
+    def _start_registration(self, pending: Pending) -> None:
         """Start registering the application, unless the registration has expired or its connection has closed."""
         # A driver without an id repeats its registration, so an older registration may belong to a driver that has exited.
-        if time.monotonic() - pending.since < RETRIED_S and not pending.peer.closing:
-            self._env.spawn(self._register(pending.peer, pending.message, pending.stream, pending.since))
+        if time.monotonic() - pending.since < RETRIED_S and not pending.peer.is_closing:
+            self._env.spawn_task(self._register(pending.peer, pending.message, pending.stream, pending.since))

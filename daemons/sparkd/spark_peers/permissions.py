@@ -32,27 +32,27 @@ RULES: Mapping[type, Callable[[Client], bool]] = {
 }
 
 
-def revocation(user: User, users: UserList) -> str:
+def revocation_reason(user: User, users: UserList) -> str:
     """Return why the secret with which a user connected is no longer valid, or "". A missing entry revokes nothing."""
     if user.name in users.removed:
         return REMOVED.format(user.name)
     return REPLACED.format(user.name) if users.users.get(user.name, user).secret != user.secret else ""
 
 
-def owner_of(peer: Peer) -> str:
+def peer_user_name(peer: Peer) -> str:
     """Return the owner of the work that a peer submits."""
     return peer.user.name if peer.user is not None else ""
 
 
-def actor(peer: Peer, claimed: str = "") -> audit.Actor:
+def audit_actor(peer: Peer, claimed: str = "") -> audit.Actor:
     """Return a peer's description for the audit log."""
-    return audit.Actor(peer.host, owner_of(peer), peer.user.role if peer.user is not None else "", "rpc", claimed)
+    return audit.Actor(peer.host, peer_user_name(peer), peer.user.role if peer.user is not None else "", "rpc", claimed)
 
 
-def may_control(peer: Peer, cluster: Cluster | None, app_id: str) -> bool:
+def may_control_application(peer: Peer, cluster: Cluster | None, app_id: str) -> bool:
     """Return whether a peer may send a driver's messages for an application. An unknown application has nothing to protect."""
-    known = cluster.application(app_id) if cluster is not None else None
-    if peer.user is None or known is None or ownership.may_change(peer.user, ownership.runs_as(known.description.owner)):
+    known = cluster.find_application(app_id) if cluster is not None else None
+    if peer.user is None or known is None or ownership.may_change_work(peer.user, ownership.run_as_user_name(known.description.owner)):
         return True
-    audit.record("control", app_id, "rejected", "the application belongs to another user", actor(peer))
+    audit.record("control", app_id, "rejected", "the application belongs to another user", audit_actor(peer))
     return False

@@ -20,7 +20,7 @@ from ..errors import NotAlive, NotDurable
 from ..rpc.spark import codec
 from ..rpc.spark import messages as sm
 from ..rpc.spark.env import Peer
-from .descriptions import driver_desc
+from .descriptions import to_spark_driver_description
 from .interface import GatewayEnv, GatewayMaster
 
 log = logging.getLogger(__name__)
@@ -29,7 +29,7 @@ ENDPOINT = "Worker"
 DESCRIPTIONS = 200  # Maximum number of decoded application descriptions to cache.
 
 
-def wire_id(ref: ProcessRef) -> str:
+def encode_driver_attempt_id(ref: ProcessRef) -> str:
     """Return the driver id to send to a JVM worker for one run (attempt) of a driver.
 
     Each restart of a driver needs its own id, because the worker names the driver's directory after the id.
@@ -37,7 +37,7 @@ def wire_id(ref: ProcessRef) -> str:
     return ref.owner if ref.number == 1 else f"{ref.owner}.{ref.number}"
 
 
-def attempt(driver_id: str) -> ProcessRef:
+def parse_driver_attempt_id(driver_id: str) -> ProcessRef:
     """Parse the driver id that a JVM worker reports into sparkd's driver id and run number. This is the inverse of wire_id."""
     owner, dot, number = driver_id.rpartition(".")
     if dot and number.isascii() and number.isdigit() and 1 < int(number) < 10**9:
@@ -74,40 +74,42 @@ class WorkerCommands:
         self._port, self._env = port, env
         self._descriptions: OrderedDict[str, sm.Opaque] = OrderedDict()  # An LRU cache, keyed by application id.
 
-    def url(self) -> str:
+    def master_url(self) -> str:
         """Return this master's URL, which is included in executor commands. A worker ignores commands with another master's URL."""
         return self._port.address().url
 
-    def forget(self, session: Session, app_id: str) -> None:
+    def send_application_finished(self, session: Session, app_id: str) -> None:
         """Notify a worker that an application has finished."""
         self._descriptions.pop(app_id, None)
         session.peer.send(ENDPOINT, sm.ApplicationFinished(app_id))
 
-    def end(self, session: Session, ref: ProcessRef) -> None:
+    def kill_process(self, session: Session, ref: ProcessRef) -> None:
         """Kill a process. A worker ignores the command if it does not have the process."""
         if ref in session.starting:  # The launch command has not been sent yet, so cancelling it is enough.
             session.starting.discard(ref)
-            self._port.post(ev.ProcessChanged(session.info.id, ProcessReport(ref, "KILLED", 0, 0, message="killed before it started")))
+            self._port.post_event(
+                ev.ProcessChanged(session.info.id, ProcessReport(ref, "KILLED", 0, 0, message="killed before it started"))
+            )
         elif ref.kind == "executor":
-            session.peer.send(ENDPOINT, sm.KillExecutor(self.url(), ref.owner, ref.number))
+            session.peer.send(ENDPOINT, sm.KillExecutor(self.master_url(), ref.owner, ref.number))
         else:
-            session.peer.send(ENDPOINT, sm.KillDriver(wire_id(ref)))
+            session.peer.send(ENDPOINT, sm.KillDriver(encode_driver_attempt_id(ref)))
 
     def launch_executor(self, session: Session, effect: fx.LaunchExecutor) -> None:
         """Start an executor. It is reported as FAILED if the command cannot be encoded for this worker."""
         ref = effect.ref
         try:
-            described = self._described(ref.owner, effect.description)
+            described = self._load_app_description_graph(ref.owner, effect.description)
             what = (effect.profile_id, described, effect.cores, effect.memory_mb, effect.resources)
-            session.peer.send(ENDPOINT, sm.LaunchExecutor(self.url(), ref.owner, ref.number, *what))
+            session.peer.send(ENDPOINT, sm.LaunchExecutor(self.master_url(), ref.owner, ref.number, *what))
         except ValueError as error:  # For example, the worker has registered again with a different Spark version.
             self._report_launch_failure(session, ref, "FAILED", error)
 
-    def _described(self, app_id: str, description: ApplicationDescription) -> sm.Opaque:
+    def _load_app_description_graph(self, app_id: str, description: ApplicationDescription) -> sm.Opaque:
         """Return an application's description as the Java object graph that its driver sent. Raises ValueError."""
         known = self._descriptions.get(app_id)
         if known is None:
-            known = codec.application(description.payload, self._env.lines).opaque
+            known = codec.decode_app_description(description.payload, self._env.lines).opaque
             if known is None:
                 raise ValueError(f"application {app_id} was not registered over Spark's RPC")
             self._descriptions[app_id] = known
@@ -119,36 +121,36 @@ class WorkerCommands:
 
     def _report_launch_failure(self, session: Session, ref: ProcessRef, state: str, error: Exception) -> None:
         log.error("event=not_launched worker=%s process=%s why=%s", json.dumps(session.info.id), ref, json.dumps(str(error)))
-        self._port.post(ev.ProcessChanged(session.info.id, ProcessReport(ref, state, 0, 0, exit_code=1, message=str(error))))
+        self._port.post_event(ev.ProcessChanged(session.info.id, ProcessReport(ref, state, 0, 0, exit_code=1, message=str(error))))
 
     def launch_driver(self, session: Session, effect: fx.LaunchDriver) -> None:
         """Store the driver's state as RUNNING, and then send the launch command to the worker."""
         session.starting.add(effect.ref)
-        self._env.spawn(self._launch_driver(session, effect))
+        self._env.spawn_task(self._store_and_launch_driver(session, effect))
 
-    async def _launch_driver(self, session: Session, effect: fx.LaunchDriver) -> None:
+    async def _store_and_launch_driver(self, session: Session, effect: fx.LaunchDriver) -> None:
         ref = effect.ref
         try:
             properties = {**effect.description.properties, **application_properties(ref.owner, effect.description.queue, ref.number)}
-            desc = driver_desc(replace(effect.description, properties=properties))
+            desc = to_spark_driver_description(replace(effect.description, properties=properties))
         except ValueError as error:
             session.starting.discard(ref)
             self._report_launch_failure(session, ref, "ERROR", error)
             return
         shape = (effect.description.cores, effect.description.memory_mb)
-        self._port.post(ev.ProcessChanged(session.info.id, ProcessReport(ref, "RUNNING", *shape, resources=effect.resources)))
+        self._port.post_event(ev.ProcessChanged(session.info.id, ProcessReport(ref, "RUNNING", *shape, resources=effect.resources)))
         try:
             await self._port.barrier()
         except (NotAlive, NotDurable) as error:
             log.warning("event=launch_given_up driver=%s why=%s", ref, json.dumps(str(error)))
-            self.requeue(session, ref, f"the driver's launch could not be stored: {error}")
+            self.requeue_driver(session, ref, f"the driver's launch could not be stored: {error}")
             return
         if ref in session.starting:
             session.starting.discard(ref)
-            session.peer.send(ENDPOINT, sm.LaunchDriver(wire_id(ref), desc, effect.resources))
+            session.peer.send(ENDPOINT, sm.LaunchDriver(encode_driver_attempt_id(ref), desc, effect.resources))
 
-    def requeue(self, session: Session, ref: ProcessRef, why: str) -> None:
+    def requeue_driver(self, session: Session, ref: ProcessRef, why: str) -> None:
         """Return a driver to the queue if its launch command has not been sent."""
         if ref in session.starting:
             session.starting.discard(ref)
-            self._port.post(ev.ProcessChanged(session.info.id, ProcessReport(ref, "SUBMITTED", 0, 0, message=why)))
+            self._port.post_event(ev.ProcessChanged(session.info.id, ProcessReport(ref, "SUBMITTED", 0, 0, message=why)))

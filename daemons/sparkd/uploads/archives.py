@@ -16,7 +16,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import IO
 
-from ..core.uploads import is_inside
+from ..core.uploads import is_safe_relative_path
 from .transfer import CHUNK
 
 #: Each entry counts as this many further bytes, which limits the number of entries.
@@ -37,14 +37,14 @@ def unpack(archive: Path, target: Path, count: Callable[[int], None]) -> None:
     root.mkdir()
     links: dict[Path, str] = {}
 
-    def inside(name: str) -> Path:
+    def prepare_entry_path(name: str) -> Path:
         count(ENTRY_BYTES)
-        if not is_inside(name):
+        if not is_safe_relative_path(name):
             raise BadArchive(f"the entry {name[:200]!r} is outside the archive's directory")
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         return root / name
 
-    def write(path: Path, source: IO[bytes], mode: int) -> None:
+    def write_entry_file(path: Path, source: IO[bytes], mode: int) -> None:
         with source, path.open("wb") as file:
             while chunk := source.read(CHUNK):
                 count(len(chunk))
@@ -56,20 +56,20 @@ def unpack(archive: Path, target: Path, count: Callable[[int], None]) -> None:
         if not tarfile.is_tarfile(archive):  # A tar file that ends with a zip file would pass is_zipfile.
             with zipfile.ZipFile(archive) as zipped:
                 for entry in zipped.infolist():
-                    path = inside(entry.filename)
-                    path.mkdir(exist_ok=True) if entry.is_dir() else write(path, zipped.open(entry), entry.external_attr >> 16)
+                    path = prepare_entry_path(entry.filename)
+                    path.mkdir(exist_ok=True) if entry.is_dir() else write_entry_file(path, zipped.open(entry), entry.external_attr >> 16)
         else:
             with tarfile.open(archive) as tar:
                 for member in tar:
-                    path = inside(member.name)
+                    path = prepare_entry_path(member.name)
                     if member.isdir():
                         path.mkdir(exist_ok=True)
                     elif member.issym():
                         links[path] = member.linkname
                     elif member.islnk():
-                        path.hardlink_to(inside(member.linkname))
+                        path.hardlink_to(prepare_entry_path(member.linkname))
                     elif member.isfile() and (source := tar.extractfile(member)):
-                        write(path, source, member.mode)
+                        write_entry_file(path, source, member.mode)
         for path, destination in links.items():
             path.symlink_to(destination)
         root.rename(target)

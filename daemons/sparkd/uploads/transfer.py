@@ -21,12 +21,12 @@ class NotFound(TransferError):
     """The master responded that it does not have the file."""
 
 
-def authorization(cluster_secret: bytes, method: str, path: str) -> str:
+def authorization_header(cluster_secret: bytes, method: str, path: str) -> str:
     """Return the Authorization header of a daemon's request. It is valid only for this method and path."""
     return "Sparkd " + hmac.new(cluster_secret, f"uploads {method} {path}".encode(errors="replace"), "sha256").hexdigest()
 
 
-def download(
+def download_file(
     rest_url: str, tls: ssl.SSLContext | None, cluster_secret: bytes, digest: str, target: Incoming, stopped: Callable[[], bool]
 ) -> None:
     """Download a file into `target` and commit it. Raises TransferError, or OSError if the file cannot be written."""
@@ -41,7 +41,7 @@ def download(
         while not stopped():
             try:
                 if response is None:
-                    connection.request("GET", path, headers={"Authorization": authorization(cluster_secret, "GET", path)})
+                    connection.request("GET", path, headers={"Authorization": authorization_header(cluster_secret, "GET", path)})
                     response = connection.getresponse()
                 if response.status != 200:
                     raise (NotFound if response.status == 404 else TransferError)(f"{address} responded with HTTP {response.status}")
@@ -50,5 +50,5 @@ def download(
                 raise TransferError(f"{address}: {error}") from error
             if not chunk:
                 break
-            target.write(chunk)
-        target.commit()
+            target.write_chunk(chunk)
+        target.verify_and_commit()

@@ -41,7 +41,7 @@ class AdmissionPolicy:
         """Return the number of unauthenticated connections."""
         return len(self._connections)
 
-    def add(self, connection: object, transport: asyncio.BaseTransport, evict: Callable[[], object]) -> None:
+    def track_connection(self, connection: object, transport: asyncio.BaseTransport, evict: Callable[[], object]) -> None:
         """Track a new connection, which `evict` must close. At the limit, evict the oldest connection.
 
         An address is limited to half of a full listener. Above that share, its own oldest connection is evicted first.
@@ -50,9 +50,9 @@ class AdmissionPolicy:
             largest = self._by_host.get(self._largest, {})
             oldest = next(iter(largest if len(largest) > self.limit // 2 else self._connections))
             source, close = self._connections[oldest]
-            self.remove(oldest)
+            self.untrack_connection(oldest)
             close()
-            if self._log_limit.admit():
+            if self._log_limit.allow_log_line():
                 port = transport.get_extra_info("sockname")[1]
                 log.warning("event=connection_evicted source=%s port=%d why=%d connections are unauthenticated", source, port, self.limit)
         host = (transport.get_extra_info("peername") or ("",))[0]
@@ -61,7 +61,7 @@ class AdmissionPolicy:
         if len(self._by_host[host]) > self.limit // 2:
             self._largest = host
 
-    def remove(self, connection: object) -> bool:
+    def untrack_connection(self, connection: object) -> bool:
         """Stop tracking a connection that is authenticated or closed. Return False if it was already evicted or removed."""
         if connection not in self._connections:
             return False
@@ -72,12 +72,12 @@ class AdmissionPolicy:
         return True
 
 
-def limit_reads(transport: asyncio.BaseTransport, size: int = 256 * 1024) -> None:
+def set_max_read_size(transport: asyncio.BaseTransport, size: int = 256 * 1024) -> None:
     """Set the maximum bytes that a socket transport reads at once. Without `size`, restore asyncio's default."""
     transport.max_size = size  # type: ignore[attr-defined]
 
 
-def extend_backlog(server: asyncio.Server) -> None:
+def raise_listen_backlog(server: asyncio.Server) -> None:
     """Raise the kernel's queue to BACKLOG. asyncio uses its argument `backlog` both for that queue and for the size of a batch."""
     for listening in server.sockets:
         with listening.dup() as duplicate:

@@ -10,15 +10,15 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-def in_background(function: Callable[[], T]) -> Future[T]:
+def run_in_daemon_thread(function: Callable[[], T]) -> Future[T]:
     """Call a function in a daemon thread. Unlike a thread of ThreadPoolExecutor, that thread does not delay the process's exit."""
     future: Future[T] = Future()
 
-    def run() -> None:
+    def call_and_resolve_future() -> None:
         try:
             future.set_result(function())
         except Exception as error:
             future.set_exception(error)
 
-    threading.Thread(target=run, daemon=True).start()
+    threading.Thread(target=call_and_resolve_future, daemon=True).start()
     return future

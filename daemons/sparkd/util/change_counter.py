@@ -20,7 +20,7 @@ class ChangeCounter:
             self._risen.set()
             self._risen = None
 
-    async def wait_above(self, since: int, timeout_s: float) -> int:
+    async def wait_until_above(self, since: int, timeout_s: float) -> int:
         """Wait up to timeout_s for the counter to exceed `since`, and return the counter."""
         if self.now <= since:
             if self._risen is None:

@@ -11,15 +11,15 @@ from collections.abc import Mapping
 def sign(claims: Mapping[str, object], key: bytes, kid: str = "") -> str:
     """Return a token with these claims, signed with `key`. `kid` names the key in the header."""
     header = {"alg": "HS256", "typ": "JWT"} | ({"kid": kid} if kid else {})
-    signed = ".".join(base64url(json.dumps(part).encode()) for part in (header, dict(claims)))
-    return f"{signed}.{base64url(signature(signed, key))}"
+    signed = ".".join(encode_base64url(json.dumps(part).encode()) for part in (header, dict(claims)))
+    return f"{signed}.{encode_base64url(compute_signature(signed, key))}"
 
 
-def signature(signed: str, key: bytes) -> bytes:
+def compute_signature(signed: str, key: bytes) -> bytes:
     """Return the signature of a token's "header.payload"."""
     return hmac.digest(key, signed.encode("ascii"), "sha256")
 
 
-def base64url(data: bytes) -> str:
+def encode_base64url(data: bytes) -> str:
     """Encode as base64url without padding."""
     return base64.urlsafe_b64encode(data).rstrip(b"=").decode()

@@ -23,11 +23,11 @@ class LogLimit:
         self._period_end_s = float("-inf")
         self._logged = self._suppressed = 0
 
-    def admit(self) -> bool:
+    def allow_log_line(self) -> bool:
         """Count a line, and return whether the caller may log it."""
         now = self._clock()
         if now >= self._period_end_s:
-            self.flush()
+            self.report_suppressed_lines()
             self._period_end_s, self._logged = now + PERIOD_S, 0
         if self._logged < LINE_LIMIT:
             self._logged += 1
@@ -35,10 +35,10 @@ class LogLimit:
         self._suppressed += 1
         if self._suppressed == 1:
             with contextlib.suppress(RuntimeError):  # Without an event loop, the next period's first line reports the count.
-                asyncio.get_running_loop().call_later(self._period_end_s - now, self.flush)
+                asyncio.get_running_loop().call_later(self._period_end_s - now, self.report_suppressed_lines)
         return False
 
-    def flush(self) -> None:
+    def report_suppressed_lines(self) -> None:
         """Report the lines that were suppressed since the last report."""
         lines, self._suppressed = self._suppressed, 0
         if lines:

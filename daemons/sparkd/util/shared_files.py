@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 
-def replace(path: Path, text: str, mode: int = 0o600) -> None:
+def replace_atomically(path: Path, text: str, mode: int = 0o600) -> None:
     """Replace a file atomically, through a temporary file with a unique name. The umask does not apply to `mode`. Raises OSError."""
     handle, name = tempfile.mkstemp(prefix=".", dir=path.parent)
     temporary = Path(name)

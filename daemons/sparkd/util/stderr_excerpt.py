@@ -55,26 +55,26 @@ class Excerpt:
     cause: str = ""  # See StderrScanner.
 
 
-def excerpt(data: bytes, truncated: bool) -> Excerpt:
+def build_excerpt(data: bytes, truncated: bool) -> Excerpt:
     """Return the excerpt of `data`, the end of a log. `truncated` means that the log has earlier bytes."""
     scanner = StderrScanner()
-    scanner.feed(data + b"\n")
-    log = _collapse_frames(data)
+    scanner.scan_stderr_chunk(data + b"\n")
+    log = _collapse_framework_frames(data)
     lines = log[-TAIL_BYTES:].splitlines(keepends=True)
     if (truncated or len(log) > TAIL_BYTES) and len(lines) > 1:
         del lines[0]  # The first line is probably incomplete.
     tail = b"".join(lines[-TAIL_LINES:])
     summary = _summarize_exception(log, tail_start=len(log) - len(tail))
-    return Excerpt(tail.decode(errors="replace"), _join(summary), scanner.cause)
+    return Excerpt(tail.decode(errors="replace"), _truncate_and_join_lines(summary), scanner.cause)
 
 
 def exception_summary(data: bytes) -> str:
     """Return the last uncaught exception, its root cause and the program's frames, even if the tail has them. Frames are indented."""
-    log = _collapse_frames(data)
-    return _join(_summarize_exception(log, tail_start=len(log)))
+    log = _collapse_framework_frames(data)
+    return _truncate_and_join_lines(_summarize_exception(log, tail_start=len(log)))
 
 
-def _join(lines: list[bytes]) -> str:
+def _truncate_and_join_lines(lines: list[bytes]) -> str:
     return "\n".join(line.decode(errors="replace").rstrip()[:LINE_LENGTH] for line in lines)
 
 
@@ -93,7 +93,7 @@ def _find_exception(log: bytes) -> tuple[re.Match[bytes] | None, bytes]:
     return exceptions[-1], _LOG_RECORD.split(log[exceptions[-1].end() :], maxsplit=1)[0]
 
 
-def _collapse_frames(log: bytes) -> bytes:
+def _collapse_framework_frames(log: bytes) -> bytes:
     """Replace each run of stack frames that are not the program's own with one line."""
     log = _UNDERLINE.sub(b"", log)
     log = _FRAMEWORK_FRAMES.sub(lambda frames: b"\t... %d framework frame(s)\n" % frames[0].count(b"\n"), log)
@@ -106,13 +106,13 @@ def _summarize_exception(log: bytes, tail_start: int) -> list[bytes]:
     if last is None:
         return []
     is_in_tail = last.start() >= tail_start
-    frames = [] if is_in_tail else _program_frames(last[0], trace)
+    frames = [] if is_in_tail else _user_code_frames(last[0], trace)
     if _WORKER_EXIT in last[1] + trace:
         return [last[1], _WORKER_EXIT_CAUSE, *frames]
     return [] if is_in_tail else [last[1], *_CAUSE.findall(trace)[-1:], *frames]
 
 
-def _program_frames(python_trace: bytes, jvm_trace: bytes) -> list[bytes]:
+def _user_code_frames(python_trace: bytes, jvm_trace: bytes) -> list[bytes]:
     """Return the program's innermost distinct frames in a collapsed stack trace. Python prints them last, and a JVM prints them first."""
     python_frames = list(dict.fromkeys(_PYTHON_FRAME.findall(python_trace)))
     if python_frames:

@@ -24,12 +24,12 @@ class Notifier:
         self._address = given.get("NOTIFY_SOCKET", "")
         self._socket: socket.socket | None = None
         self._timer: asyncio.TimerHandle | None = None
-        self.watchdog_s = _watchdog_s(given)
+        self.watchdog_s = _read_watchdog_interval_s(given)
         if self._address[:1] in ("/", "@"):
             self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC)
             self._socket.setblocking(False)
 
-    def _send(self, *lines: str) -> None:
+    def _send_notification(self, *lines: str) -> None:
         if self._socket is None:
             return
         address = "\0" + self._address[1:] if self._address.startswith("@") else self._address
@@ -38,28 +38,28 @@ class Notifier:
         except OSError as error:  # A failed notification must not stop the daemon.
             log.debug("event=notify_failed why=%s", error)
 
-    def ready(self, status: str) -> None:
+    def notify_ready(self, status: str) -> None:
         """Notify systemd that the daemon has bound its ports and is ready."""
-        self._send("READY=1", f"STATUS={_line(status)}")
+        self._send_notification("READY=1", f"STATUS={_to_status_line(status)}")
 
-    def status(self, status: str) -> None:
+    def notify_status(self, status: str) -> None:
         """Set the line that `systemctl status` shows."""
-        self._send(f"STATUS={_line(status)}")
+        self._send_notification(f"STATUS={_to_status_line(status)}")
 
-    def stopping(self) -> None:
+    def notify_stopping(self) -> None:
         """Report that the daemon is shutting down."""
-        self._send("STOPPING=1")
+        self._send_notification("STOPPING=1")
 
     def extend_timeout(self, seconds: float) -> None:
         """Request at least this much more time for the current shutdown."""
-        self._send(f"EXTEND_TIMEOUT_USEC={seconds * 1e6:.0f}")
+        self._send_notification(f"EXTEND_TIMEOUT_USEC={seconds * 1e6:.0f}")
 
-    def watch(self, loop: asyncio.AbstractEventLoop) -> None:
+    def send_watchdog_keepalives(self, loop: asyncio.AbstractEventLoop) -> None:
         """Send watchdog keep-alives from the event loop, so that systemd restarts the unit if the loop hangs."""
         if self._socket is None or self.watchdog_s is None:
             return
-        self._send("WATCHDOG=1")
-        self._timer = loop.call_later(self.watchdog_s * WATCHDOG_SHARE, self.watch, loop)
+        self._send_notification("WATCHDOG=1")
+        self._timer = loop.call_later(self.watchdog_s * WATCHDOG_SHARE, self.send_watchdog_keepalives, loop)
 
     def close(self) -> None:
         """Stop sending keep-alives and close the socket."""
@@ -70,7 +70,7 @@ class Notifier:
             self._socket = None
 
 
-def _watchdog_s(given: Mapping[str, str]) -> float | None:
+def _read_watchdog_interval_s(given: Mapping[str, str]) -> float | None:
     """Return WatchdogSec in seconds, or None if the watchdog is not enabled for this process (sd_watchdog_enabled(3))."""
     interval, process = given.get("WATCHDOG_USEC", ""), given.get("WATCHDOG_PID", "")
     if not interval.isdecimal() or int(interval) == 0 or (process and process != str(os.getpid())):
@@ -78,5 +78,5 @@ def _watchdog_s(given: Mapping[str, str]) -> float | None:
     return int(interval) / 1e6
 
 
-def _line(text: str) -> str:
+def _to_status_line(text: str) -> str:
     return " ".join(text.split())[:200]

@@ -34,16 +34,16 @@ class Tasks:
         """Start a task that runs until it completes or `cancel` is called."""
         task = asyncio.get_running_loop().create_task(work)
         self._tasks.add(task)
-        task.add_done_callback(self._done)
+        task.add_done_callback(self._discard_and_log_error)
         return task
 
-    def _done(self, task: asyncio.Task[None]) -> None:
+    def _discard_and_log_error(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
         error = None if task.cancelled() else task.exception()
         if error is not None:
             log.error("event=defect where=%s", self._where, exc_info=error)
 
-    def cancel(self) -> None:
+    def cancel_all(self) -> None:
         """Cancel all tasks."""
         for task in list(self._tasks):
             task.cancel()

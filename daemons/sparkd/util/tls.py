@@ -24,7 +24,7 @@ def client_context(ca_file: Path | None, key_file: Path | None = None) -> ssl.SS
     return context
 
 
-def system_context() -> ssl.SSLContext:
+def system_ca_context() -> ssl.SSLContext:
     """Return a context that trusts the system's CA certificates, even though the master's unit hides them for a faster start."""
     if os.environ.get("SSL_CERT_FILE") != os.devnull:
         return client_context(None)
@@ -41,7 +41,7 @@ def server_context(key_file: Path, client_ca_file: Path | None = None) -> ssl.SS
     return context
 
 
-def validity(file: Path | None) -> tuple[datetime, datetime] | None:
+def certificate_validity_period(file: Path | None) -> tuple[datetime, datetime] | None:
     """Return the start and the end of the period in which all certificates in a PEM file are valid, or None if none can be read."""
     from cryptography import x509  # The fence imports this module, and must start quickly.
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ..config.files import FileProblem
 from ..config.precedence import PORTABLE_FILE
-from ..config.sources import property_file
-from ..config.supplied_secrets import fingerprints
+from ..config.sources import read_spark_properties
+from ..config.supplied_secrets import fingerprint_host_secrets
 
 POLL_S = 1.0
 _DEFAULTS_FILE = "spark-defaults.conf"
@@ -23,7 +23,7 @@ class SecretFingerprints:
         self._versions: list[tuple[int, int, int]] = []
         self.current: dict[str, str] = {}
 
-    def refresh(self, cluster_secrets: Sequence[bytes] = ()) -> bool:
+    def refresh_fingerprints(self, cluster_secrets: Sequence[bytes] = ()) -> bool:
         """Read the files again if they or the cluster secrets have changed. Return whether the fingerprints have changed."""
         previous = self.current
         if cluster_secrets and cluster_secrets != self._cluster_secrets:
@@ -32,7 +32,7 @@ class SecretFingerprints:
         try:
             versions = self._file_versions()
             if versions != self._versions:
-                self.current = self._read()
+                self.current = self._read_common_fingerprints()
                 self._versions = versions
         except (OSError, FileProblem):  # Either the inheritance is off, or the next launch reports the unusable file.
             self.current = {}
@@ -43,11 +43,11 @@ class SecretFingerprints:
         statuses = [(directory / name).stat() for directory in self._directories for name in (PORTABLE_FILE, _DEFAULTS_FILE)]
         return [(status.st_ino, status.st_mtime_ns, status.st_size) for status in statuses]
 
-    def _read(self) -> dict[str, str]:
-        first, *others = map(self._read_directory, self._directories)
+    def _read_common_fingerprints(self) -> dict[str, str]:
+        first, *others = map(self._read_directory_fingerprints, self._directories)
         return {key: value for key, value in first.items() if all(other.get(key) == value for other in others)}
 
-    def _read_directory(self, directory: Path) -> dict[str, str]:
-        defaults, _ = property_file(str(directory / _DEFAULTS_FILE), {})
-        portable, _ = property_file(str(directory / PORTABLE_FILE), {})
-        return fingerprints(defaults, portable, *self._cluster_secrets)
+    def _read_directory_fingerprints(self, directory: Path) -> dict[str, str]:
+        defaults, _ = read_spark_properties(str(directory / _DEFAULTS_FILE), {})
+        portable, _ = read_spark_properties(str(directory / PORTABLE_FILE), {})
+        return fingerprint_host_secrets(defaults, portable, *self._cluster_secrets)

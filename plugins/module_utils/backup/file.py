@@ -47,14 +47,16 @@ def encode(backup: Backup) -> str:
     head = {"format": FORMAT, "what": WHAT, "cluster": backup.cluster}
     variables = {variable: backup.secrets[name] for name, variable in VARIABLES.items() if name in backup.secrets}
     others = {name: secret for name, secret in backup.secrets.items() if name not in VARIABLES}
-    return json.dumps({**head, **variables, "secrets": others, "records": backup.records, "sha256": _sum(backup)}, indent=1) + "\n"
+    return (
+        json.dumps({**head, **variables, "secrets": others, "records": backup.records, "sha256": _backup_checksum(backup)}, indent=1) + "\n"
+    )
 
 
-def _sum(backup: Backup) -> str:
+def _backup_checksum(backup: Backup) -> str:
     return hashlib.sha256(json.dumps([backup.cluster, backup.records, sorted(backup.secrets.items())]).encode()).hexdigest()
 
 
-def verify(text: str) -> tuple[Backup, records_file.Backup]:
+def verify_backup(text: str) -> tuple[Backup, records_file.Backup]:
     """Parse a backup, and validate its checksums and every record as a restore does. Raises BackupError."""
     backup = decode(text)
     try:
@@ -64,7 +66,7 @@ def verify(text: str) -> tuple[Backup, records_file.Backup]:
     return backup, records
 
 
-def has_default_name(file_name: str, cluster: str) -> bool:
+def is_default_file_name(file_name: str, cluster: str) -> bool:
     """Return whether a file name has the form that backup_file has by default."""
     return bool(re.fullmatch(rf"{re.escape(cluster)}-\d{{8}}-\d{{6}}\.json", file_name))
 
@@ -86,6 +88,6 @@ def decode(text: str) -> Backup:
         raise BackupError("the backup lacks the cluster name, the records or the secrets")
     found = {name: str(value[variable]) for name, variable in VARIABLES.items() if value.get(variable)}
     backup = Backup(cluster, records, {**{str(name): str(secret) for name, secret in secrets.items()}, **found})
-    if value.get("sha256") not in (None, _sum(backup)):  # Stored by 0.2.0 or earlier: a checksum only for the records.
+    if value.get("sha256") not in (None, _backup_checksum(backup)):  # Stored by 0.2.0 or earlier: a checksum only for the records.
         raise BackupError("the checksum does not match, so the file was modified. To accept the change, remove its field sha256")
     return backup

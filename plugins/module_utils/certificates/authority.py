@@ -13,8 +13,13 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.names import Name, constraints_for
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.pem import CertificateError, Identity, PrivateKey, parse
+from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.names import Name, build_name_constraints
+from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.pem import (
+    CertificateError,
+    Identity,
+    PrivateKey,
+    parse_key_and_certificates,
+)
 
 SERVER = ExtendedKeyUsageOID.SERVER_AUTH
 CLIENT = ExtendedKeyUsageOID.CLIENT_AUTH
@@ -38,21 +43,21 @@ class Authority:
         return self.key is not None and _GENERATED in list(self.certificates[0].subject)
 
     @property
-    def pem(self) -> str:
+    def pem_text(self) -> str:
         """The key and the certificates as PEM text."""
-        return Identity(self._signing_key, self.certificates).pem
+        return Identity(self._signing_key, self.certificates).pem_text
 
     @property
-    def signing_path(self) -> list[x509.Certificate]:
+    def signing_chain(self) -> list[x509.Certificate]:
         """The certificates from the signing CA to its root."""
-        return self.path(self.certificates[0])
+        return self.build_chain_to_root(self.certificates[0])
 
     @property
-    def not_after(self) -> datetime:
+    def expiry_time(self) -> datetime:
         """The time at which the signing CA or one of its issuers expires."""
-        return min(certificate.not_valid_after_utc for certificate in self.signing_path)
+        return min(certificate.not_valid_after_utc for certificate in self.signing_chain)
 
-    def path(self, certificate: x509.Certificate, intermediates: Sequence[x509.Certificate] = ()) -> list[x509.Certificate]:
+    def build_chain_to_root(self, certificate: x509.Certificate, intermediates: Sequence[x509.Certificate] = ()) -> list[x509.Certificate]:
         """Return the certificates from `certificate` to a trusted root, or an empty list if there is no such path."""
         path = [certificate]
         while not (path[-1] in self.certificates and is_root(path[-1])):
@@ -63,36 +68,36 @@ class Authority:
             path.append(issuer)
         return path
 
-    def expiry_of(self, issued: datetime, validity: timedelta) -> datetime:
+    def issued_certificate_expiry(self, issued: datetime, validity: timedelta) -> datetime:
         """Return the expiry time of a certificate that this CA issues at the given time."""
-        return min(issued + validity, self.not_after)
+        return min(issued + validity, self.expiry_time)
 
-    def issue(
+    def issue_certificate(
         self, common_name: str, usages: Collection[x509.ObjectIdentifier], names: Sequence[Name], now: datetime, validity: timedelta
     ) -> Identity:
         """Return a new P-256 key with its certificate. The certificate does not outlive the CA."""
         key = ec.generate_private_key(ec.SECP256R1())
         builder = (
-            _builder(x509.Name([_common_name(common_name)]), key, now, self.expiry_of(now, validity))
+            _certificate_builder(x509.Name([_common_name_attribute(common_name)]), key, now, self.issued_certificate_expiry(now, validity))
             .issuer_name(self.certificates[0].subject)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-            .add_extension(_key_usage(ca=False), critical=True)
+            .add_extension(_key_usage_extension(ca=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage(usages), critical=False)
-            .add_extension(self._key_identifier(), critical=False)
+            .add_extension(self._authority_key_identifier(), critical=False)
         )
         if names:
             builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
-        return Identity(key, (_sign(builder, self._signing_key), *self.signing_path[:-1]))
+        return Identity(key, (_sign_certificate(builder, self._signing_key), *self.signing_chain[:-1]))
 
-    def restricted_to(self, names: Sequence[Name], now: datetime) -> x509.Certificate:
+    def issue_name_constrained_root(self, names: Sequence[Name], now: datetime) -> x509.Certificate:
         """Return a second root certificate for this CA's key, which is valid only for TLS servers with `names`.
 
         A browser that imports the result accepts the masters' certificates, but the CA's key cannot impersonate other sites to it. The
         hosts trust the unrestricted certificate, so that a new host needs no new trust anchor.
         """
-        builder = _root_builder(self.certificates[0].subject, self._signing_key, now, self.not_after)
+        builder = _root_certificate_builder(self.certificates[0].subject, self._signing_key, now, self.expiry_time)
         builder = builder.add_extension(x509.ExtendedKeyUsage([SERVER]), critical=False)
-        return _sign(builder.add_extension(constraints_for(names), critical=True), self._signing_key)
+        return _sign_certificate(builder.add_extension(build_name_constraints(names), critical=True), self._signing_key)
 
     @property
     def _signing_key(self) -> PrivateKey:
@@ -100,7 +105,7 @@ class Authority:
             raise CertificateError("The CA has no private key, so it cannot issue certificates.")
         return self.key
 
-    def _key_identifier(self) -> x509.AuthorityKeyIdentifier:
+    def _authority_key_identifier(self) -> x509.AuthorityKeyIdentifier:
         try:
             identifier = self.certificates[0].extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
         except x509.ExtensionNotFound:
@@ -108,28 +113,28 @@ class Authority:
         return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier)
 
 
-def generate(title: str, now: datetime) -> Authority:
+def generate_ca(title: str, now: datetime) -> Authority:
     """Return a new CA. Its name has a random part, because browsers confuse different CAs that have the same name."""
     key = ec.generate_private_key(ec.SECP256R1())
-    subject = x509.Name([_GENERATED, _common_name(f"{secrets.token_hex(4)} {title}")])
-    return Authority((_sign(_root_builder(subject, key, now, now + CA_VALIDITY), key),), key)
+    subject = x509.Name([_GENERATED, _common_name_attribute(f"{secrets.token_hex(4)} {title}")])
+    return Authority((_sign_certificate(_root_certificate_builder(subject, key, now, now + CA_VALIDITY), key),), key)
 
 
-def load(text: str, source: str) -> Authority:
+def parse_ca(text: str, source: str) -> Authority:
     """Parse and validate the PEM text of a CA. Raises CertificateError."""
-    key, certificates = parse(text, source)
+    key, certificates = parse_key_and_certificates(text, source)
     authority = Authority(tuple(certificates), key)
     for certificate in certificates:
         if not is_ca(certificate):
-            raise CertificateError(f"{source}: {describe(certificate)} is not a CA certificate. Supply the CA that issued it.")
-        if not authority.path(certificate):
+            raise CertificateError(f"{source}: {format_subject(certificate)} is not a CA certificate. Supply the CA that issued it.")
+        if not authority.build_chain_to_root(certificate):
             raise CertificateError(
-                f"{source} lacks the issuer of {describe(certificate)}. Append all CA certificates up to and including the root."
+                f"{source} lacks the issuer of {format_subject(certificate)}. Append all CA certificates up to and including the root."
             )
     return authority
 
 
-def describe(certificate: x509.Certificate) -> str:
+def format_subject(certificate: x509.Certificate) -> str:
     """Return a certificate's subject for messages."""
     return f"'{certificate.subject.rfc4514_string()}'"
 
@@ -156,17 +161,17 @@ def is_issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> boo
     return True
 
 
-def _common_name(text: str) -> x509.NameAttribute[str]:
+def _common_name_attribute(text: str) -> x509.NameAttribute[str]:
     # X.509 limits a common name to 64 bytes.
     return x509.NameAttribute(NameOID.COMMON_NAME, text.encode()[:64].decode(errors="ignore"))
 
 
-def _key_usage(ca: bool) -> x509.KeyUsage:
+def _key_usage_extension(ca: bool) -> x509.KeyUsage:
     unused = ("content_commitment", "key_encipherment", "data_encipherment", "key_agreement", "encipher_only", "decipher_only")
     return x509.KeyUsage(digital_signature=not ca, key_cert_sign=ca, crl_sign=ca, **dict.fromkeys(unused, False))
 
 
-def _builder(subject: x509.Name, key: PrivateKey, now: datetime, not_after: datetime) -> x509.CertificateBuilder:
+def _certificate_builder(subject: x509.Name, key: PrivateKey, now: datetime, not_after: datetime) -> x509.CertificateBuilder:
     return (
         x509.CertificateBuilder()
         .subject_name(subject)
@@ -178,14 +183,14 @@ def _builder(subject: x509.Name, key: PrivateKey, now: datetime, not_after: date
     )
 
 
-def _root_builder(subject: x509.Name, key: PrivateKey, now: datetime, not_after: datetime) -> x509.CertificateBuilder:
+def _root_certificate_builder(subject: x509.Name, key: PrivateKey, now: datetime, not_after: datetime) -> x509.CertificateBuilder:
     return (
-        _builder(subject, key, now, not_after)
+        _certificate_builder(subject, key, now, not_after)
         .issuer_name(subject)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(_key_usage(ca=True), critical=True)
+        .add_extension(_key_usage_extension(ca=True), critical=True)
     )
 
 
-def _sign(builder: x509.CertificateBuilder, key: PrivateKey) -> x509.Certificate:
+def _sign_certificate(builder: x509.CertificateBuilder, key: PrivateKey) -> x509.Certificate:
     return builder.sign(key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256())

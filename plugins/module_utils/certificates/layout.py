@@ -45,7 +45,7 @@ class File:
     readers: tuple[str, ...] = ()  # more groups with the permissions of `group`
 
 
-def files(variables: Mapping[str, Any]) -> list[File]:
+def host_certificate_files(variables: Mapping[str, Any]) -> list[File]:
     """Return every certificate file that can exist on a host, and whether this host needs it."""
     access = variables["cluster_access_dir"]
     is_master, is_server = variables["cluster_is_master"], variables["cluster_is_zookeeper"]
@@ -56,17 +56,19 @@ def files(variables: Mapping[str, Any]) -> list[File]:
     separate = spark and bool(variables.get("spark_separate_users"))
     host_key_group, jobs = (variables["spark_group"], [variables["spark_jobs_group"]]) if separate else (submitters, [])
 
-    def key(variable: str, needed: bool, purpose: Purpose, group: str, store: str = "", *readers: str) -> File:
+    def build_key_file_entry(variable: str, needed: bool, purpose: Purpose, group: str, store: str = "", *readers: str) -> File:
         return File(variables[variable], purpose.kind, needed, purpose, "0640", group, store, readers)
 
     return [
         File(variables["cluster_web_ca"], "web", spark, mode="0644", store=variables["cluster_web_trust_store"]),
-        key("cluster_master_web_key", web and is_master, MASTER_WEB, masters),
-        key("cluster_host_web_key", spark, HOST_WEB, host_key_group, variables["cluster_host_key_store"]),
-        key("cluster_application_web_key", separate, APPLICATION_WEB, submitters, variables["cluster_application_key_store"], *jobs),
+        build_key_file_entry("cluster_master_web_key", web and is_master, MASTER_WEB, masters),
+        build_key_file_entry("cluster_host_web_key", spark, HOST_WEB, host_key_group, variables["cluster_host_key_store"]),
+        build_key_file_entry(
+            "cluster_application_web_key", separate, APPLICATION_WEB, submitters, variables["cluster_application_key_store"], *jobs
+        ),
         File(variables["cluster_zookeeper_ca"], "zookeeper", zookeeper, mode="0644"),
-        key("cluster_master_zookeeper_key", zookeeper and is_master, MASTER_ZOOKEEPER, masters),
-        key("cluster_zookeeper_server_key", zookeeper and is_server, ZOOKEEPER_SERVER, variables["zookeeper_user"]),
+        build_key_file_entry("cluster_master_zookeeper_key", zookeeper and is_master, MASTER_ZOOKEEPER, masters),
+        build_key_file_entry("cluster_zookeeper_server_key", zookeeper and is_server, ZOOKEEPER_SERVER, variables["zookeeper_user"]),
         File(f"{access}/zookeeper.pem", "zookeeper", zookeeper, PROBE_ZOOKEEPER),
         File(f"{access}/zookeeper-ca.pem", "zookeeper", zookeeper),
         File(f"{access}/web.pem", "web", web, PROBE_WEB),
@@ -74,14 +76,14 @@ def files(variables: Mapping[str, Any]) -> list[File]:
     ]
 
 
-def stored_authority(variables: Mapping[str, Any], kind: str) -> str:
+def stored_ca_path(variables: Mapping[str, Any], kind: str) -> str:
     """Return the path at which a master stores a generated CA and its key."""
     return f"{variables['cluster_ca_dir']}/{kind}.pem"
 
 
 def unused_paths(variables: Mapping[str, Any]) -> list[str]:
     """Return the paths that a host does not need. A master keeps the CA keys, so that the cluster can be secured again with them."""
-    every = files(variables)
+    every = host_certificate_files(variables)
     paths = [] if variables["cluster_is_master"] else [variables["cluster_ca_dir"]]
     if not any(file.needed for file in every):
         return [*paths, variables["cluster_tls_dir"], variables["cluster_access_dir"]]

@@ -29,29 +29,29 @@ class Identity:
     chain: tuple[x509.Certificate, ...]
 
     @property
-    def pem(self) -> str:
+    def pem_text(self) -> str:
         """The key in PKCS8 format, which ZooKeeper requires, followed by the chain."""
         key = self.key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-        return key.decode() + certificates_pem(self.chain)
+        return key.decode() + certificates_to_pem(self.chain)
 
-    def key_store(self, password: str) -> bytes:
+    def to_java_key_store(self, password: str) -> bytes:
         """Return the key and the chain as a Java key store."""
         encryption = serialization.BestAvailableEncryption(password.encode())
         return pkcs12.serialize_key_and_certificates(b"spark", self.key, self.chain[0], self.chain[1:], encryption)
 
 
-def certificates_pem(certificates: Iterable[x509.Certificate]) -> str:
+def certificates_to_pem(certificates: Iterable[x509.Certificate]) -> str:
     """Return certificates as PEM text."""
     return "".join(certificate.public_bytes(serialization.Encoding.PEM).decode() for certificate in certificates)
 
 
-def trust_store(certificates: Iterable[x509.Certificate], password: str) -> bytes:
+def build_java_trust_store(certificates: Iterable[x509.Certificate], password: str) -> bytes:
     """Return CA certificates as a Java trust store."""
     entries = [pkcs12.PKCS12Certificate(certificate, f"ca-{index}".encode()) for index, certificate in enumerate(certificates)]
     return pkcs12.serialize_java_truststore(entries, serialization.BestAvailableEncryption(password.encode()))
 
 
-def parse(text: str, source: str) -> tuple[PrivateKey | None, list[x509.Certificate]]:
+def parse_key_and_certificates(text: str, source: str) -> tuple[PrivateKey | None, list[x509.Certificate]]:
     """Return the private key and the certificates in PEM text. A key's own certificate is first. Raises CertificateError.
 
     `source` is the variable or file that error messages name.
@@ -66,7 +66,7 @@ def parse(text: str, source: str) -> tuple[PrivateKey | None, list[x509.Certific
             f"{source} contains no certificate. It must be PEM text with a line -----BEGIN CERTIFICATE-----. "
             "To read the text from a file, use lookup('ansible.builtin.file', PATH)."
         )
-    keys = [_private_key(block, source) for label, block in blocks if label.endswith("PRIVATE KEY")]
+    keys = [_parse_private_key(block, source) for label, block in blocks if label.endswith("PRIVATE KEY")]
     if not keys:
         return None, certificates
     if len(keys) > 1:
@@ -77,7 +77,7 @@ def parse(text: str, source: str) -> tuple[PrivateKey | None, list[x509.Certific
     return keys[0], certificates
 
 
-def installed_certificates(text: str) -> list[x509.Certificate]:
+def parse_installed_certificates(text: str) -> list[x509.Certificate]:
     """Return the certificates in a host's file. A missing or damaged file has none."""
     try:
         return x509.load_pem_x509_certificates(text.encode())
@@ -85,7 +85,7 @@ def installed_certificates(text: str) -> list[x509.Certificate]:
         return []
 
 
-def _private_key(block: bytes, source: str) -> PrivateKey:
+def _parse_private_key(block: bytes, source: str) -> PrivateKey:
     try:
         key = serialization.load_pem_private_key(block, None)
     except TypeError:

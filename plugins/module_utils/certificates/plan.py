@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.a
     CLIENT,
     SERVER,
     Authority,
-    describe,
+    format_subject,
     is_issued_by,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.layout import (
@@ -28,7 +28,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.l
     File,
     Purpose,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.names import Name, is_permitted, names_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.names import (
+    Name,
+    is_permitted_by_constraints,
+    subject_alternative_names,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.pem import CertificateError, Identity
 
 #: Python's TLS rejects shorter RSA keys.
@@ -54,7 +58,7 @@ class Lifetime:
                 f"({self.validity_days}). Change one of the two variables."
             )
 
-    def renew_after(self, not_after: datetime) -> datetime:
+    def renewal_time(self, not_after: datetime) -> datetime:
         """Return the time from which a certificate is renewed."""
         return not_after - timedelta(days=self.renew_days)
 
@@ -103,7 +107,7 @@ class Plan:
     warnings: list[str] = field(default_factory=list)
 
 
-def plan(
+def plan_certificate_files(
     files: Sequence[File], installed: Mapping[str, Installed], authorities: Mapping[str, Authority], request: Request, expiry_path: str
 ) -> Plan:
     """Return the desired state of a host's certificate files. Raises CertificateError."""
@@ -118,27 +122,27 @@ def plan(
         authority = authorities[file.kind]
         # A key store cannot be rebuilt from the host's key, because keys are never read from the host.
         current = installed.get(file.path, Installed()) if not file.store or file.store in installed else Installed()
-        certificates = pem.installed_certificates(current.certificates)
+        certificates = pem.parse_installed_certificates(current.certificates)
         content = store = None
         if file.purpose is None:
             if tuple(certificates) != authority.certificates:
                 certificates = list(authority.certificates)
-                content = pem.certificates_pem(certificates).encode()
-                store = pem.trust_store(certificates, request.store_password) if file.store else None
-        elif identity := _replacement(file.purpose, certificates if current.has_key else [], authority, request):
-            certificates, content = list(identity.chain), identity.pem.encode()
-            store = identity.key_store(request.store_password) if file.store else None
-        for index, member in enumerate(authority.path(certificates[0], certificates[1:]) if file.purpose else ()):
-            warning = _check_key(member, file.kind, loaded_by_zookeeper=index == 0 and file.purpose in loaded_by_zookeeper)
+                content = pem.certificates_to_pem(certificates).encode()
+                store = pem.build_java_trust_store(certificates, request.store_password) if file.store else None
+        elif identity := _issue_or_select_replacement(file.purpose, certificates if current.has_key else [], authority, request):
+            certificates, content = list(identity.chain), identity.pem_text.encode()
+            store = identity.to_java_key_store(request.store_password) if file.store else None
+        for index, member in enumerate(authority.build_chain_to_root(certificates[0], certificates[1:]) if file.purpose else ()):
+            warning = _check_key_type_and_size(member, file.kind, loaded_by_zookeeper=index == 0 and file.purpose in loaded_by_zookeeper)
             result.warnings += [warning] if warning and warning not in result.warnings else []
         not_after = min(certificate.not_valid_after_utc for certificate in certificates)
-        renew_after = request.lifetime.renew_after(not_after)
+        renew_after = request.lifetime.renewal_time(not_after)
         if max(renew_after, not_after - WARNING_PERIOD) <= request.now:
             result.warnings.append(
                 f"{file.path} on {request.host} is valid only until {not_after:%Y-%m-%d}, and site.yml cannot renew it. "
                 f"Put a new certificate into certificates_provided or certificates_{file.kind}_ca."
             )
-        summary = _summary(certificates[0], not_after)
+        summary = _summarize_certificate(certificates[0], not_after)
         # The store is written first. After an interruption, the outdated PEM file then causes both files to be written again.
         result.entries += [Entry(file.store, file.mode, file.group, store, summary, file.readers)] if file.store else []
         result.entries.append(Entry(file.path, file.mode, file.group, content, summary, file.readers))
@@ -148,10 +152,10 @@ def plan(
     return result
 
 
-def _check_key(certificate: x509.Certificate, kind: str, loaded_by_zookeeper: bool) -> str:
+def _check_key_type_and_size(certificate: x509.Certificate, kind: str, loaded_by_zookeeper: bool) -> str:
     """Return a warning if only some peers support a certificate's key, or else "". Raises CertificateError if the key cannot work."""
     key = certificate.public_key()
-    subject = f"The certificate {describe(certificate)} in certificates_provided or certificates_{kind}_ca"
+    subject = f"The certificate {format_subject(certificate)} in certificates_provided or certificates_{kind}_ca"
     fix = f"Use an RSA key with at least {MIN_RSA_BITS} bits, or an EC key on the curve P-256, P-384 or P-521."
     if isinstance(key, rsa.RSAPublicKey):
         if key.key_size < MIN_RSA_BITS:
@@ -165,11 +169,13 @@ def _check_key(certificate: x509.Certificate, kind: str, loaded_by_zookeeper: bo
     return f"{subject} has a key of type {name}, which browsers and some Java versions reject. {fix}"
 
 
-def _replacement(purpose: Purpose, chain: Sequence[x509.Certificate], authority: Authority, request: Request) -> Identity | None:
+def _issue_or_select_replacement(
+    purpose: Purpose, chain: Sequence[x509.Certificate], authority: Authority, request: Request
+) -> Identity | None:
     """Return the key and chain that replace the installed chain, or None if the installed chain stays."""
     candidates = (purpose.name, *(() if authority.key else purpose.substitutes))
     if name := next((name for name in candidates if name in request.provided), ""):
-        identity = provided.validate(request.provided[name], name, purpose, authority, request.names[0], request.now)
+        identity = provided.validate_certificate(request.provided[name], name, purpose, authority, request.names[0], request.now)
         return None if identity.chain == tuple(chain) else identity
     if authority.key is None:
         raise CertificateError(
@@ -183,37 +189,41 @@ def _replacement(purpose: Purpose, chain: Sequence[x509.Certificate], authority:
     optional = [*request.optional_names, *(request.local_names if purpose == ZOOKEEPER_SERVER else ())]
     if purpose == APPLICATION_WEB:
         required, optional = [], [x509.DNSName(APPLICATION_NAME)]
-    names = permitted_names(required, optional, authority) if purpose.server else []
-    if chain and not request.renew_all and is_current(chain, names, authority, request.lifetime, request.now):
+    names = select_permitted_names(required, optional, authority) if purpose.server else []
+    if chain and not request.renew_all and is_certificate_current(chain, names, authority, request.lifetime, request.now):
         return None
     usages = [usage for usage, needed in ((SERVER, purpose.server), (CLIENT, purpose.client)) if needed]
-    return authority.issue(f"{purpose.name} {request.host}", usages, names, request.now, timedelta(days=request.lifetime.validity_days))
+    return authority.issue_certificate(
+        f"{purpose.name} {request.host}", usages, names, request.now, timedelta(days=request.lifetime.validity_days)
+    )
 
 
-def permitted_names(required: Sequence[Name], optional: Sequence[Name], authority: Authority) -> list[Name]:
+def select_permitted_names(required: Sequence[Name], optional: Sequence[Name], authority: Authority) -> list[Name]:
     """Return the names for a certificate. Raises CertificateError if the CA's name constraints exclude a required name."""
-    path = authority.signing_path
+    path = authority.signing_chain
     for name in required:
-        if not is_permitted(name, path):
+        if not is_permitted_by_constraints(name, path):
             raise CertificateError(f"The name constraints of the supplied CA exclude {name.value}. Use another name or another CA.")
-    return list(dict.fromkeys([*required, *(name for name in optional if is_permitted(name, path))]))
+    return list(dict.fromkeys([*required, *(name for name in optional if is_permitted_by_constraints(name, path))]))
 
 
-def is_current(chain: Sequence[x509.Certificate], names: Sequence[Name], authority: Authority, lifetime: Lifetime, now: datetime) -> bool:
+def is_certificate_current(
+    chain: Sequence[x509.Certificate], names: Sequence[Name], authority: Authority, lifetime: Lifetime, now: datetime
+) -> bool:
     """Return whether an issued certificate has the right issuer, names and validity, and is not due for renewal."""
     not_after = chain[0].not_valid_after_utc
     issued = chain[0].not_valid_before_utc + BACKDATE
     return (
         is_issued_by(chain[0], authority.certificates[0])
-        and list(chain[1:]) == authority.signing_path[:-1]
-        and set(names_of(chain[0])) == set(names)
+        and list(chain[1:]) == authority.signing_chain[:-1]
+        and set(subject_alternative_names(chain[0])) == set(names)
         # A changed validity applies immediately, because the next renewal can be years away.
-        and not_after == authority.expiry_of(issued, timedelta(days=lifetime.validity_days))
+        and not_after == authority.issued_certificate_expiry(issued, timedelta(days=lifetime.validity_days))
         # A certificate that expires together with its CA gains nothing from a renewal.
-        and (now < lifetime.renew_after(not_after) or not_after >= authority.not_after)
+        and (now < lifetime.renewal_time(not_after) or not_after >= authority.expiry_time)
     )
 
 
-def _summary(certificate: x509.Certificate, not_after: datetime) -> str:
-    names = ", ".join(str(name.value) for name in names_of(certificate))
+def _summarize_certificate(certificate: x509.Certificate, not_after: datetime) -> str:
+    names = ", ".join(str(name.value) for name in subject_alternative_names(certificate))
     return f"{certificate.subject.rfc4514_string()}{f' for {names}' if names else ''}, valid until {not_after:%Y-%m-%d}"

@@ -23,7 +23,9 @@ class Host:
     trusted: Mapping[str, str] = field(default_factory=dict)  # the CA certificates that the host's services use
 
 
-def select(kind: str, supplied: str, hosts: Sequence[Host], rotate: Collection[str], cluster_name: str, now: datetime) -> str:
+def select_or_generate_ca(
+    kind: str, supplied: str, hosts: Sequence[Host], rotate: Collection[str], cluster_name: str, now: datetime
+) -> str:
     """Return the PEM text of the web CA or the ZooKeeper CA. Raises CertificateError."""
     variable = f"certificates_{kind}_ca"
     masters = [host for host in hosts if host.is_master]
@@ -36,16 +38,16 @@ def select(kind: str, supplied: str, hosts: Sequence[Host], rotate: Collection[s
     elif holder and not rotating:
         text, source = holder.stored[kind], f"The {kind} CA that is stored on {holder.name}"
     else:
-        _require_masters(kind, masters, rotating)
-        new = authority.generate(f"{cluster_name} {kind} CA", now)
-        text, source = new.pem, f"The new {kind} CA"
-    selected = authority.load(text, source)
-    if selected.key and selected.not_after <= now:
+        _require_masters_for_new_ca(kind, masters, rotating)
+        new = authority.generate_ca(f"{cluster_name} {kind} CA", now)
+        text, source = new.pem_text, f"The new {kind} CA"
+    selected = authority.parse_ca(text, source)
+    if selected.key and selected.expiry_time <= now:
         fix = "Supply a valid CA." if supplied else f"Replace it with -e certificates_rotate={kind}_ca."
-        raise CertificateError(f"{source} expired on {selected.not_after:%Y-%m-%d}. {fix}")
+        raise CertificateError(f"{source} expired on {selected.expiry_time:%Y-%m-%d}. {fix}")
     if holder and not supplied and not rotating:
-        _require_agreement(kind, selected, holder, masters)
-    if running := [host.name for host in hosts if host.running and not _is_compatible(selected, host.trusted.get(kind, ""))]:
+        _require_same_ca_on_masters(kind, selected, holder, masters)
+    if running := [host.name for host in hosts if host.running and not _is_ca_already_trusted(selected, host.trusted.get(kind, ""))]:
         raise CertificateError(
             f"The {kind} CA would change while services on {', '.join(running)} use the previous CA, so restarted hosts could not connect "
             f"to them. No certificate was changed. To keep the previous CA, set {variable} to it. To change the CA, run "
@@ -54,10 +56,10 @@ def select(kind: str, supplied: str, hosts: Sequence[Host], rotate: Collection[s
     return text
 
 
-def _require_agreement(kind: str, selected: authority.Authority, holder: Host, masters: Sequence[Host]) -> None:
+def _require_same_ca_on_masters(kind: str, selected: authority.Authority, holder: Host, masters: Sequence[Host]) -> None:
     """Raise CertificateError if another master has a different CA. The CAs' dates do not decide, because a backup's CA is older."""
     others = [host for host in masters if host is not holder]
-    differing = [host.name for host in others if not _is_compatible(selected, host.stored.get(kind) or host.trusted.get(kind, ""))]
+    differing = [host.name for host in others if not _is_ca_already_trusted(selected, host.stored.get(kind) or host.trusted.get(kind, ""))]
     if differing:
         raise CertificateError(
             f"The {kind} CA on {holder.name} differs from the CA on {', '.join(differing)}, and no record shows which is newer. "
@@ -66,7 +68,7 @@ def _require_agreement(kind: str, selected: authority.Authority, holder: Host, m
         )
 
 
-def _require_masters(kind: str, masters: Sequence[Host], rotating: bool) -> None:
+def _require_masters_for_new_ca(kind: str, masters: Sequence[Host], rotating: bool) -> None:
     """Raise CertificateError if a new CA could conflict with an existing CA, or could not be stored."""
     if unreachable := [host.name for host in masters if not host.reachable]:
         raise CertificateError(
@@ -81,8 +83,8 @@ def _require_masters(kind: str, masters: Sequence[Host], rotating: bool) -> None
         )
 
 
-def _is_compatible(selected: authority.Authority, trusted: str) -> bool:
+def _is_ca_already_trusted(selected: authority.Authority, trusted: str) -> bool:
     """Return whether a service that trusts the certificates in `trusted` accepts certificates from the selected CA."""
-    keys = [certificate.public_key() for certificate in pem.installed_certificates(trusted)]
-    candidates = selected.signing_path if selected.key else selected.certificates
+    keys = [certificate.public_key() for certificate in pem.parse_installed_certificates(trusted)]
+    candidates = selected.signing_chain if selected.key else selected.certificates
     return not keys or any(certificate.public_key() in keys for certificate in candidates)

@@ -18,20 +18,20 @@ class Access:
     user: User | None = None
 
 
-def listed_user(name: str, users: str) -> User | None:
+def find_listed_user(name: str, users: str) -> User | None:
     """Return a name's entry in the masters' users file, if it has one. Raises ValueError for a removed user."""
-    listed = users_file.parse(users)
-    if (stored := listed.stored_name(name)) in listed.removed:
+    listed = users_file.parse_users_file(users)
+    if (stored := listed.canonical_user_name(name)) in listed.removed:
         raise ValueError(f"client_name is {name}, but this user was removed. Add it to spark_web_users, or choose another name.")
     return listed.users.get(stored)
 
 
-def of_user(name: str, role: str, users: str) -> Access:
+def resolve_user_access(name: str, role: str, users: str) -> Access:
     """Return a name's access to a cluster with separate users, given the masters' users file. Raises ValueError.
 
     A listed user gets the listed role, unless `role` is viewer. Any other name can only be a viewer.
     """
-    user = listed_user(name, users)
+    user = find_listed_user(name, users)
     if user is None:
         if role != Role.VIEWER:
             raise ValueError(
@@ -43,5 +43,5 @@ def of_user(name: str, role: str, users: str) -> Access:
         raise ValueError(f"client_role is viewer, but {name} is a submitter and may not read other users' work. Omit client_role.")
     if Role.VIEWER in (role, user.role):
         return Access(Role.VIEWER.value, user=user)
-    servers = users_file.parse(users).users.get(CONNECT_USER)
+    servers = users_file.parse_users_file(users).users.get(CONNECT_USER)
     return Access(user.role.value, user.secret, servers.secret if servers and CONNECT in user.grants else "", user)

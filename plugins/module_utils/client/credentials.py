@@ -22,39 +22,44 @@ class Expiry(TypedDict):
     warn_from_s: int
 
 
-def web_authority(trusted: str, candidates: Sequence[str]) -> authority.Authority:
+def select_web_ca(trusted: str, candidates: Sequence[str]) -> authority.Authority:
     """Return the CA that the cluster trusts, with its key if one of the PEM texts in `candidates` has it."""
-    deployed = authority.load(trusted, "The masters' web CA")
-    loaded = (authority.load(text, "certificates_web_ca") for text in candidates if text)
+    deployed = authority.parse_ca(trusted, "The masters' web CA")
+    loaded = (authority.parse_ca(text, "certificates_web_ca") for text in candidates if text)
     return next((found for found in loaded if found.key and found.certificates == deployed.certificates), deployed)
 
 
-def driver_files(existing: Mapping[str, bytes], web: authority.Authority, request: plan.Request) -> dict[str, bytes]:
+def build_driver_tls_files(existing: Mapping[str, bytes], web: authority.Authority, request: plan.Request) -> dict[str, bytes]:
     """Return the CA and the key of a driver's web UI, as PEM files and Java stores. An existing key is kept while it is valid."""
     files = [
         layout.File("ca.pem", "web", True, store="ca.p12"),
         layout.File("driver.pem", "web", True, layout.HOST_WEB, store="driver.p12"),
     ]
     installed = {name: plan.Installed(content.decode("latin-1"), has_key=True) for name, content in existing.items()}
-    entries = plan.plan(files, installed, {"web": web}, request, "").entries
+    entries = plan.plan_certificate_files(files, installed, {"web": web}, request, "").entries
     return {entry.path: entry.content or existing[entry.path] for entry in entries if entry.path in FILES}
 
 
-def driver_expiry(driver_pem: bytes, lifetime: plan.Lifetime) -> Expiry:
+def driver_certificate_expiry(driver_pem: bytes, lifetime: plan.Lifetime) -> Expiry:
     """Return the expiry of a driver's certificate. The warning does not start before client.yml would renew the certificate."""
-    not_after = pem.installed_certificates(driver_pem.decode("latin-1"))[0].not_valid_after_utc
-    warn_from_s = max(not_after.timestamp() - WARNING_S, lifetime.renew_after(not_after).timestamp())
+    not_after = pem.parse_installed_certificates(driver_pem.decode("latin-1"))[0].not_valid_after_utc
+    warn_from_s = max(not_after.timestamp() - WARNING_S, lifetime.renewal_time(not_after).timestamp())
     return Expiry(day=f"{not_after:%Y-%m-%d}", warn_from_s=int(warn_from_s))
 
 
-def browser_authority(existing: bytes, web: authority.Authority, masters: Sequence[str], now: datetime) -> bytes:
+def build_browser_ca_certificate(existing: bytes, web: authority.Authority, masters: Sequence[str], now: datetime) -> bytes:
     """Return a CA certificate that is valid only for the names in the masters' certificates (`masters`, as PEM text)."""
-    permitted = [name for text in masters for leaf in pem.installed_certificates(text)[:1] for name in names.names_of(leaf)]
-    wanted = web.restricted_to(permitted, now)
+    permitted = [
+        name for text in masters for leaf in pem.parse_installed_certificates(text)[:1] for name in names.subject_alternative_names(leaf)
+    ]
+    wanted = web.issue_name_constrained_root(permitted, now)
 
-    def essence(certificate: x509.Certificate) -> tuple[object, ...]:
+    def public_key_and_extensions(certificate: x509.Certificate) -> tuple[object, ...]:
         return certificate.public_key(), list(certificate.extensions)
 
-    if any(essence(current) == essence(wanted) for current in pem.installed_certificates(existing.decode("latin-1"))):
+    if any(
+        public_key_and_extensions(current) == public_key_and_extensions(wanted)
+        for current in pem.parse_installed_certificates(existing.decode("latin-1"))
+    ):
         return existing
-    return str(pem.certificates_pem([wanted])).encode()
+    return str(pem.certificates_to_pem([wanted])).encode()

@@ -20,7 +20,7 @@ class Pythons:
     extra_launchers: Mapping[str, str] = field(default_factory=dict)
 
 
-def deployed(masters: Sequence[python_packages.Probe], packages_dir: str) -> Pythons:
+def deployed_python_versions(masters: Sequence[python_packages.Probe], packages_dir: str) -> Pythons:
     """Return the Python versions that the masters report."""
     if not masters:
         return Pythons()
@@ -33,13 +33,15 @@ def deployed(masters: Sequence[python_packages.Probe], packages_dir: str) -> Pyt
             if version != default and extra["target"] and extra["activated"] and not extra["retired"]:
                 targets[version] = extra["target"]
                 launchers[version] = python_extras.launcher_path(packages_dir, version)
-    lock, _ = python_packages.deployed(masters)
-    packages = {version: python_lock.versions(lock, Target.parse(target)) if lock else {} for version, target in targets.items()}
-    environment = f"{packages_dir}/{python_packages.name_of(lock)}" if lock else ""
+    lock, _ = python_packages.deployed_locks(masters)
+    packages = {
+        version: python_lock.locked_versions(lock, Target.parse_target(target)) if lock else {} for version, target in targets.items()
+    }
+    environment = f"{packages_dir}/{python_packages.environment_name(lock)}" if lock else ""
     return Pythons(default, environment, packages, launchers)
 
 
-def requirements_text(pythons: Pythons) -> str:
+def format_requirements_txt(pythons: Pythons) -> str:
     """Return a bundle's requirements.txt. A package version that only some Pythons have gets an environment marker."""
     markers_by_pin: dict[str, list[str]] = {}
     for python, packages in pythons.packages.items():

@@ -19,7 +19,7 @@ class Master(NamedTuple):
     ssh_user: str = ""
 
 
-def routes(masters: Sequence[Master], route: str, addresses: Mapping[str, Any], first_port: int) -> dict[str, Any]:
+def build_master_routes(masters: Sequence[Master], route: str, addresses: Mapping[str, Any], first_port: int) -> dict[str, Any]:
     """Return SPARKD_CONNECT_TO (``connect_to``), the web UIs' endpoints (``web``) and the ssh commands (``tunnels``). Raises ValueError."""
     if unknown := set(addresses) - {master.host for master in masters}:
         raise ValueError(f"client_addresses names {', '.join(sorted(map(str, unknown)))}. Use only hosts of the group spark_masters.")
@@ -36,14 +36,14 @@ def routes(masters: Sequence[Master], route: str, addresses: Mapping[str, Any], 
             login = [*(["-p", master.ssh_port] if master.ssh_port else []), *(["-l", master.ssh_user] if master.ssh_user else [])]
             tunnels.append(shlex.join(["ssh", "-fN", "-o", "ExitOnForwardFailure=yes", *forwards, *login, master.ssh_host]))
         else:
-            host, port = _public(master, str(addresses.get(master.host, master.ssh_host)))
+            host, port = _parse_public_address(master, str(addresses.get(master.host, master.ssh_host)))
             rest, web = f"{host}:{port or master.rest.rpartition(':')[2]}", f"{host}:{master.web.rpartition(':')[2]}"
         pairs.append(f"{master.rest}={rest}")
         pages.append(web)
     return {"connect_to": ",".join(pairs), "web": pages, "tunnels": tunnels}
 
 
-def _public(master: Master, text: str) -> tuple[str, str]:
+def _parse_public_address(master: Master, text: str) -> tuple[str, str]:
     bracketed = f"[{text}]" if text.count(":") > 1 and "[" not in text else text
     found = re.fullmatch(r"([\w.-]+|\[[0-9A-Fa-f:.]+\])(?::(\d+))?", bracketed, re.ASCII)
     if not found or not 0 < int(found[2] or 1) < 65536:

@@ -11,15 +11,15 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
     spark_config,
     spark_security,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import add_redaction_pattern
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_packages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import DAEMON_PREFIXES, is_inheritable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.sizes import cores_for_tasks
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.sizes import raise_cores_to_task_cpus
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import MARKER, configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import MARKER, add_connector_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
@@ -34,7 +34,7 @@ NO_WRITES_JAR = (
 )
 
 
-def properties(
+def build_spark_properties(
     variables: Mapping[str, Any],
     secret: str,
     has_key_store: bool,
@@ -48,46 +48,48 @@ def properties(
     `environment` is the directory of the cluster's Python environment, if it has one, and `packages` are the names of its packages.
     `inherited` has the deployed cluster's portable defaults.
     """
-    explicit = {**(inherited or {}), **written(variables["client_spark_defaults"])}
+    explicit = {**(inherited or {}), **flatten_properties(variables["client_spark_defaults"])}
     found = {
         "spark.master": variables["cluster_master_url"],
         **variables["cluster_leaving_properties"],
-        **spark_config.fetch_timeouts(variables, explicit),
+        **spark_config.shuffle_fetch_timeouts(variables, explicit),
         **spark_config.warehouse_properties(variables),
-        **catalog_settings.sharing_properties(variables),
+        **catalog_settings.table_sharing_properties(variables),
         **python_packages.udf_properties(packages),
     }
     if environment:
         found[f"spark.executorEnv.{python_packages.VARIABLE}"] = environment
     if variables["spark_shuffle_service"]:
         found |= spark_config.shuffle_service_properties(variables, separate_users)
-    found |= adaptive_defaults.adapted(inherited or {}, written(variables["client_spark_defaults"]))
+    found |= adaptive_defaults.adapt_defaults(inherited or {}, flatten_properties(variables["client_spark_defaults"]))
     if secret:
         # Without a key store, a driver's web UI would be open to everyone.
         ui = spark_security.ui_properties(variables, f"{BUNDLE}/driver.p12", f"{BUNDLE}/ca.p12")
         found |= spark_security.job_properties(variables, secret, ui if has_key_store else {"spark.ui.enabled": False}, separate_users)
         if separate_users:
-            found |= {key: value for key, value in recommended.spark_defaults(variables).items() if key in spark_security.PRIVATE_OUTPUT}
-    result: dict[str, str] = with_redaction(written(found) | written(variables["client_spark_defaults"]))
-    result |= cores_for_tasks(result)
+            found |= {
+                key: value for key, value in recommended.effective_spark_defaults(variables).items() if key in spark_security.PRIVATE_OUTPUT
+            }
+    result: dict[str, str] = add_redaction_pattern(flatten_properties(found) | flatten_properties(variables["client_spark_defaults"]))
+    result |= raise_cores_to_task_cpus(result)
     return result
 
 
-def with_connectors(variables: Mapping[str, Any], own: Mapping[str, str], installed: list[str]) -> dict[str, str]:
+def add_bundle_connectors(variables: Mapping[str, Any], own: Mapping[str, str], installed: list[str]) -> dict[str, str]:
     """Return a bundle's properties with the connectors' classes and settings, but without the cluster's secrets."""
-    cluster = written(connectors.s3_properties(variables, with_keys=False)) | recommended.spark_defaults(variables)
-    return dict(configured(own, installed, {key: value for key, value in cluster.items() if not is_secret(key, value)}))
+    cluster = flatten_properties(connectors.s3_properties(variables, with_keys=False)) | recommended.effective_spark_defaults(variables)
+    return dict(add_connector_properties(own, installed, {key: value for key, value in cluster.items() if not is_secret(key, value)}))
 
 
-def copied(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> dict[str, str]:
+def select_copied_cluster_defaults(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> dict[str, str]:
     """Return the properties of a bundle that are copies of the cluster's defaults."""
-    chosen = written(variables["client_spark_defaults"])
+    chosen = flatten_properties(variables["client_spark_defaults"])
     return {key: value for key, value in bundle.items() if is_inheritable(key) and not key.startswith(_OWN_PREFIXES) and key not in chosen}
 
 
-def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> str:
+def describe_omitted_defaults(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> str:
     """Return a message that names the entries of spark_defaults that a bundle lacks, or an empty string."""
-    defaults = recommended.spark_defaults(variables)
+    defaults = recommended.effective_spark_defaults(variables)
     if not adaptive_defaults.keeps_cached_blocks(bundle):  # The bundle omits this timeout on purpose.
         defaults.pop(adaptive_defaults.CACHED_TIMEOUT, None)
     names = ", ".join(key for key in defaults if key not in bundle and not key.startswith(DAEMON_PREFIXES))
@@ -99,12 +101,12 @@ def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> s
     )
 
 
-def includes_writes_jar(variables: Mapping[str, Any]) -> bool:
+def can_include_writes_jar(variables: Mapping[str, Any]) -> bool:
     """Return whether a bundle may add the jar for writes to SPARK_DIST_CLASSPATH.
 
     spark-submit sends that variable with a driver in cluster mode, and an Apache worker then ignores its own value.
     """
-    if spark_config.is_sparkd(variables):
+    if spark_config.uses_sparkd(variables):
         return True
     # The client role does not load the defaults of these two variables.
     environment = [variables.get(name) for name in ("spark_environment", "spark_environment_lines")]

@@ -10,14 +10,14 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.users import UserList
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import token_key
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import parse_token_key
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import revocations
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import User
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.user_tokens import KID_PREFIX, user_key
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.user_tokens import KID_PREFIX, derive_user_signing_key
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.http.security import auth
 
 
-def issued_token(
+def reuse_or_issue_token(
     current: str, key: str, claims: Mapping[str, str], files: Sequence[Mapping[str, Any]], now_s: float, user: User | None = None
 ) -> str:
     """Return the `current` token if it is valid and has the `claims`, or else a new token with an id of its own.
@@ -28,15 +28,15 @@ def issued_token(
     for file in files:
         with contextlib.suppress(KeyError, ValueError, TypeError):  # A master has no such file until the first revocation.
             records = json.loads(base64.b64decode(file["content"]))
-            revocations.merge(known, [revocations.Revocation(**record) for record in records], int(now_s * 1000))
-    current, signing_key = current.strip(), token_key(key)
-    own_key, kid = (user_key(signing_key, user), KID_PREFIX + user.name) if user else (signing_key, "")
+            revocations.merge_revocations(known, [revocations.Revocation(**record) for record in records], int(now_s * 1000))
+    current, signing_key = current.strip(), parse_token_key(key)
+    own_key, kid = (derive_user_signing_key(signing_key, user), KID_PREFIX + user.name) if user else (signing_key, "")
     with contextlib.suppress(auth.BadToken):
         listed = UserList({user.name: user} if user else {})
-        credential = auth.read_listed(current, signing_key, listed).credential
-        auth.read_token(current, own_key)  # A listed user must not keep a plain token.
+        credential = auth.verify_token_against_users(current, signing_key, listed).credential
+        auth.verify_and_decode_token(current, own_key)  # A listed user must not keep a plain token.
         if claims.items() <= auth.unverified_claims(current).items() and not revocations.is_revoked(known, credential):
             return current
     # The new token must be newer than a revocation of its subject, even if this machine's clock is behind the master's.
-    issued_s = max([round(now_s, 3), *(one.at_ms // 1000 + 1 for one in revocations.of_subject(known, claims["sub"]))])
+    issued_s = max([round(now_s, 3), *(one.at_ms // 1000 + 1 for one in revocations.find_subject_revocations(known, claims["sub"]))])
     return str(auth.sign({**claims, "jti": secrets.token_hex(12), "iat": issued_s}, own_key, kid))

@@ -40,23 +40,25 @@ class RejectedError(ProbeError):
     """The server responded with a gRPC error."""
 
 
-def open_session(address: str, port: int, context: ssl.SSLContext | None, token: str, timeout_s: float = TIMEOUT_S) -> None:
+def open_and_release_session(address: str, port: int, context: ssl.SSLContext | None, token: str, timeout_s: float = TIMEOUT_S) -> None:
     """Open and release a session, which requires a valid token and a running SparkContext, but no executor. Raises ProbeError."""
-    session = _field(_SESSION_ID, str(uuid.uuid4()).encode()) + _field(_USER_CONTEXT, _field(_USER_ID, b"readiness-check"))
+    session = _encode_protobuf_field(_SESSION_ID, str(uuid.uuid4()).encode()) + _encode_protobuf_field(
+        _USER_CONTEXT, _encode_protobuf_field(_USER_ID, b"readiness-check")
+    )
     try:
         with socket.create_connection((address, port), timeout_s) as plain:
             connection = context.wrap_socket(plain, server_hostname=address) if context else plain
             with connection:
-                connection.sendall(_PREFACE + _frame(_SETTINGS, 0, 0, b""))
+                connection.sendall(_PREFACE + _encode_http2_frame(_SETTINGS, 0, 0, b""))
                 headers = {":scheme": "https" if context else "http", ":authority": "localhost", "te": "trailers"}
                 headers |= {"content-type": "application/grpc"} | ({"authorization": f"Bearer {token}"} if token else {})
-                _call(connection, 1, "AnalyzePlan", headers, session + _field(_SPARK_VERSION, b""))
-                _call(connection, 3, "ReleaseSession", headers, session)
+                _call_grpc_method(connection, 1, "AnalyzePlan", headers, session + _encode_protobuf_field(_SPARK_VERSION, b""))
+                _call_grpc_method(connection, 3, "ReleaseSession", headers, session)
     except OSError as error:
         raise ProbeError(f"no response from {address}:{port}: {error}") from None
 
 
-def problem(address: str, port: int, ca_file: str = "", token_file: str = "", timeout_s: float = TIMEOUT_S) -> str:
+def find_readiness_problem(address: str, port: int, ca_file: str = "", token_file: str = "", timeout_s: float = TIMEOUT_S) -> str:
     """Return why a server is not ready, or "" if it is. With `ca_file`, use TLS and send the token from the unit's environment file."""
     context, token = None, ""
     try:
@@ -68,13 +70,13 @@ def problem(address: str, port: int, ca_file: str = "", token_file: str = "", ti
     except OSError as error:
         return f"cannot read {error.filename or ca_file}: {error.strerror}; run site.yml"
     try:
-        open_session(address, port, context, token, timeout_s)
+        open_and_release_session(address, port, context, token, timeout_s)
     except ProbeError as error:
         return str(error)
     return ""
 
 
-def watch(check: Callable[[], None], pause: Callable[[], None]) -> str:
+def wait_until_sessions_rejected(check: Callable[[], None], pause: Callable[[], None]) -> str:
     """Wait until the server rejects two consecutive sessions, and return the error.
 
     A missing response does not count, because the server may be starting, or may be in a long garbage collection.
@@ -93,21 +95,21 @@ def watch(check: Callable[[], None], pause: Callable[[], None]) -> str:
             rejections = 0
 
 
-def _field(number: int, value: bytes) -> bytes:
+def _encode_protobuf_field(number: int, value: bytes) -> bytes:
     """Encode a length-delimited field whose number is below 16 and whose value is shorter than 128 bytes."""
     return bytes([number << 3 | 2, len(value)]) + value
 
 
-def _frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
+def _encode_http2_frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
     return len(payload).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + payload
 
 
-def _header(name: str, value: str) -> bytes:
+def _encode_http2_header(name: str, value: str) -> bytes:
     """Encode a literal header (RFC 7541, section 6.2.2) whose name and value are shorter than 127 bytes."""
     return b"\0" + b"".join(bytes([len(text)]) + text for text in (name.encode(), value.encode()))
 
 
-def _receive(connection: socket.socket, size: int) -> bytes:
+def _receive_exactly(connection: socket.socket, size: int) -> bytes:
     data = b""
     while len(data) < size:
         if not (part := connection.recv(size - len(data))):
@@ -116,23 +118,23 @@ def _receive(connection: socket.socket, size: int) -> bytes:
     return data
 
 
-def _call(connection: socket.socket, stream: int, method: str, headers: dict[str, str], message: bytes) -> None:
+def _call_grpc_method(connection: socket.socket, stream: int, method: str, headers: dict[str, str], message: bytes) -> None:
     """Make a unary call. A failed call has trailers but no message, so the compressed status need not be decoded."""
     fields = {":method": "POST", ":path": f"/spark.connect.SparkConnectService/{method}", **headers}
-    block = b"".join(_header(name, value) for name, value in fields.items())
+    block = b"".join(_encode_http2_header(name, value) for name, value in fields.items())
     body = b"\0" + len(message).to_bytes(4, "big") + message
-    connection.sendall(_frame(_HEADERS, _END_HEADERS, stream, block) + _frame(_DATA, _END_STREAM, stream, body))
+    connection.sendall(_encode_http2_frame(_HEADERS, _END_HEADERS, stream, block) + _encode_http2_frame(_DATA, _END_STREAM, stream, body))
     has_message, trailers = False, b""
     while True:
-        head = _receive(connection, 9)
+        head = _receive_exactly(connection, 9)
         size, kind, flags, is_ours = int.from_bytes(head[:3], "big"), head[3], head[4], int.from_bytes(head[5:], "big") == stream
         if size > _MAX_FRAME:
             raise ConnectionError("the response is not HTTP/2")
-        payload = _receive(connection, size)
+        payload = _receive_exactly(connection, size)
         if kind == _GOAWAY or (is_ours and kind == _RST_STREAM):
             raise ConnectionError("the server cancelled the call")
         if kind == _SETTINGS and not flags & _ACK:
-            connection.sendall(_frame(_SETTINGS, _ACK, 0, b""))
+            connection.sendall(_encode_http2_frame(_SETTINGS, _ACK, 0, b""))
         elif is_ours and kind in (_DATA, _HEADERS):
             # A gRPC message starts with its compression flag, unlike the text of an HTTP error.
             has_message |= kind == _DATA and payload[:1] == b"\0"
@@ -140,10 +142,10 @@ def _call(connection: socket.socket, stream: int, method: str, headers: dict[str
             if flags & _END_STREAM:
                 break
     if not has_message:
-        raise RejectedError(f"the server rejected {method}: {_reason(trailers)}")
+        raise RejectedError(f"the server rejected {method}: {_parse_grpc_error_message(trailers)}")
 
 
-def _reason(trailers: bytes) -> str:
+def _parse_grpc_error_message(trailers: bytes) -> str:
     """Return the first line of the error message. The server compresses long messages, and those are not decoded."""
     found = re.search(rb"grpc-message([\x00-\x7e])", trailers)
     text = trailers[found.end() : found.end() + found[1][0]].decode(errors="replace") if found else ""
@@ -157,7 +159,7 @@ def main() -> None:
     """
     server, port, token = os.getppid(), int(sys.argv[1]), os.environ.get(TOKEN_VARIABLE, "")
     interval_s = float(sys.argv[2]) if len(sys.argv) > 2 else WATCH_INTERVAL_S
-    error = watch(lambda: open_session("127.0.0.1", port, None, token), lambda: time.sleep(interval_s))
+    error = wait_until_sessions_rejected(lambda: open_and_release_session("127.0.0.1", port, None, token), lambda: time.sleep(interval_s))
     sys.stderr.write(f"Terminating the Connect server, because {error}\n")
     with contextlib.suppress(ProcessLookupError):
         os.kill(server, signal.SIGTERM)

@@ -22,7 +22,7 @@ class Scripts(NamedTuple):
     remove: str
 
 
-def scripts(host: str, unit_variables: Mapping[str, Any], properties: Mapping[str, Any], properties_file: str) -> Scripts:
+def build_scratch_dir_scripts(host: str, unit_variables: Mapping[str, Any], properties: Mapping[str, Any], properties_file: str) -> Scripts:
     """Return a server's scripts. `properties` come from the inventory, and `properties_file` is written again before each start."""
     # Several hosts can share a scratch directory.
     name = "connect-" + re.sub(r"[^A-Za-z0-9.-]", "_", host)

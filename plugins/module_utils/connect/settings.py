@@ -8,11 +8,11 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults, recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, add_connector_properties
 
 Variables = Mapping[str, Any]
 
@@ -38,7 +38,7 @@ def application_name(host: str) -> str:
     return f"Spark Connect server on {host}"
 
 
-def token(spark_secret: str) -> str:
+def derive_client_token(spark_secret: str) -> str:
     """Return the token that clients of a secure cluster send.
 
     A client with the token can run code that reads Spark's secret. Deriving the token from the secret ensures that both rotate together.
@@ -51,7 +51,7 @@ def server_port(variables: Variables) -> int:
     return int(variables["spark_connect_local_port" if variables["cluster_secure"] else "spark_connect_port"])
 
 
-def properties(variables: Variables) -> dict[str, str]:
+def server_properties(variables: Variables) -> dict[str, str]:
     """Return the properties that override spark-defaults.conf for a host's server."""
     idle = f"{variables['spark_connect_idle_timeout_s']}s"
     found = {
@@ -75,26 +75,28 @@ def properties(variables: Variables) -> dict[str, str]:
         found[sizes.PARALLELISM] = max(sizes.MIN_PARALLELISM, int(variables["spark_connect_cores"]))
     if variables["spark_connect_queue"]:
         found[QUEUE] = variables["spark_connect_queue"]
-    result: dict[str, str] = written(found) | written(variables["spark_connect_properties"])
-    result |= sizes.cores_for_tasks({**computed, **result})
-    changes = adaptive_defaults.adjustments(job_defaults.properties(variables) | result, result)
+    result: dict[str, str] = flatten_properties(found) | flatten_properties(variables["spark_connect_properties"])
+    result |= sizes.raise_cores_to_task_cpus({**computed, **result})
+    changes = adaptive_defaults.compute_adjustments(job_defaults.computed_properties(variables) | result, result)
     result |= {key: value for key, value in changes.items() if value is not None}
-    if native_engine.is_selected(result):
-        result |= _native_properties(variables, job_defaults.properties(variables) | recommended.explicit_properties(variables) | result)
+    if native_engine.is_enabled_for_job(result):
+        result |= _native_engine_properties(
+            variables, job_defaults.computed_properties(variables) | recommended.explicit_properties(variables) | result
+        )
     if EXTENSIONS in result:
-        result[EXTENSIONS] = configured(result, connectors.of_version(variables))[EXTENSIONS]
-    return result | _extended_lists(variables, recommended.explicit_properties(variables) | result)
+        result[EXTENSIONS] = add_connector_properties(result, connectors.connectors_for_version(variables))[EXTENSIONS]
+    return result | _jar_and_listener_properties(variables, recommended.explicit_properties(variables) | result)
 
 
-def _native_properties(variables: Variables, settings: Mapping[str, str]) -> dict[str, str]:
+def _native_engine_properties(variables: Variables, settings: Mapping[str, str]) -> dict[str, str]:
     """Return the properties that run a server with the native engine. `settings` includes the cluster's defaults."""
     paths = {"spark.driver.extraClassPath": native_engine.JAR, "spark.driver.extraLibraryPath": native_engine.LIBRARY_DIRECTORY}
     native = {key: ":".join(filter(None, (settings.get(key), f"{variables['spark_home']}/{path}"))) for key, path in paths.items()}
     native |= native_engine.plugin_properties(settings)
-    return native | sizes.native_memory(settings, written(variables["spark_connect_properties"]))
+    return native | sizes.native_off_heap_properties(settings, flatten_properties(variables["spark_connect_properties"]))
 
 
-def _extended_lists(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:
+def _jar_and_listener_properties(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:
     """Return the lists of jars and classes that the server needs, after the entries that the user has listed."""
     needed = {"spark.jars": variables["_spark_connect_jar"], "spark.extraListeners": CACHE_CLEANER}
     lists = {}
@@ -104,7 +106,7 @@ def _extended_lists(variables: Variables, given: Mapping[str, str]) -> dict[str,
     return lists
 
 
-def command(spark_home: str, properties_file: str) -> list[str]:
+def server_command(spark_home: str, properties_file: str) -> list[str]:
     """Return the command that runs the server in the foreground."""
     main_class = "org.apache.spark.sql.connect.service.SparkConnectServer"
     return [f"{spark_home}/bin/spark-submit", "--properties-file", properties_file, "--class", main_class]

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import (
     HostDeployment,
     Record,
-    has_missed,
-    newest_change,
+    has_missed_change,
+    newest_change_record,
 )
 
 #: The number of hosts that store the expected digests after a run that includes no master.
@@ -28,16 +28,16 @@ class Run:
     now_s: float
 
 
-def is_partial(tags: Collection[str], skipped_tags: Collection[str]) -> bool:
+def is_partial_run(tags: Collection[str], skipped_tags: Collection[str]) -> bool:
     """Return whether --tags or --skip-tags omits tasks that write files. The status detects omitted restarts without the records."""
     return "all" not in tags or any(tag == "certificates" or tag.endswith(("_install", "_configure")) for tag in skipped_tags)
 
 
-def plan_records(run: Run, deployed: Mapping[str, HostDeployment]) -> dict[str, Record]:
+def plan_deployment_records(run: Run, deployed: Mapping[str, HostDeployment]) -> dict[str, Record]:
     """Return the record that each host gets at the end of the run. `deployed` also has the probed hosts outside the run."""
-    newest = newest_change(deployed.values())
+    newest = newest_change_record(deployed.values())
     records = {host: deployment["record"] for host, deployment in deployed.items()}
-    hosts = [host for host in run.hosts if _becomes_current(run, host, records[host], newest)]
+    hosts = [host for host in run.hosts if _will_be_up_to_date(run, host, records[host], newest)]
     highest = max((record["change"] for record in records.values() if record), default=0)
     masters = [host for host in hosts if host in run.masters]
     if newest and newest["expected"] == run.expected and newest["change"] == highest:
@@ -55,8 +55,8 @@ def plan_records(run: Run, deployed: Mapping[str, HostDeployment]) -> dict[str, 
     }
 
 
-def _becomes_current(run: Run, host: str, record: Record | None, newest: Record | None) -> bool:
+def _will_be_up_to_date(run: Run, host: str, record: Record | None, newest: Record | None) -> bool:
     """Return whether the run brings a host up to date. A user selects tags for the present change, so they may omit an earlier change."""
     if not run.is_partial:
         return True
-    return record is not None and record["release"] == run.release and not has_missed(host, record, newest)
+    return record is not None and record["release"] == run.release and not has_missed_change(host, record, newest)

@@ -11,8 +11,8 @@ import os
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, Record, sparkd_release
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, Record, parse_sparkd_release
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty
 
 FILE = "opt/spark-ha/deployment.json"
 SPARKD_COMMAND = "usr/local/bin/sparkd"
@@ -20,10 +20,10 @@ SPARKD_COMMAND = "usr/local/bin/sparkd"
 PROFILES = ("etc/profile.d/spark-ha.sh", "etc/profile.d/zookeeper.sh")
 
 
-def read(root: Path = Path("/")) -> HostDeployment:
+def read_record(root: Path = Path("/")) -> HostDeployment:
     """Return the host's release and record. A damaged or unreadable record counts as missing."""
     try:
-        stored = json.loads(text_or_empty(root / FILE))
+        stored = json.loads(read_text_or_empty(root / FILE))
         record = Record(
             release=str(stored["release"]),
             settings=str(stored["settings"]),
@@ -32,27 +32,27 @@ def read(root: Path = Path("/")) -> HostDeployment:
         )
         is_stale = stored["installation"] != _describe_installation(root)
     except (ValueError, KeyError, TypeError):
-        return HostDeployment(release=sparkd_release(_sparkd_directory(root)), record=None, stale=False)
+        return HostDeployment(release=parse_sparkd_release(_active_sparkd_directory(root)), record=None, stale=False)
     if is_stale:
-        return HostDeployment(release=sparkd_release(_sparkd_directory(root)), record=None, stale=True)
+        return HostDeployment(release=parse_sparkd_release(_active_sparkd_directory(root)), record=None, stale=True)
     return HostDeployment(release=record["release"], record=record, stale=False)
 
 
-def write(record: Record, private: bool, root: Path = Path("/")) -> None:
+def write_record(record: Record, private: bool, root: Path = Path("/")) -> None:
     """Store the record, unless the file already has it. Only root can read a `private` record. Raises OSError."""
     file = root / FILE
     text = json.dumps({**record, "installation": _describe_installation(root)}, indent=1, sort_keys=True) + "\n"
-    if text != text_or_empty(file):
+    if text != read_text_or_empty(file):
         mode = 0o600 if private else 0o644
         # chmod overrides a restrictive umask, because the status of an open cluster runs without sudo.
         atomic_files.write(file, text.encode(), mode, durable=True, prepare=lambda temporary: temporary.chmod(mode))
 
 
 def _describe_installation(root: Path) -> dict[str, object]:
-    return {"sparkd": _sparkd_directory(root), "profiles": [path for path in PROFILES if FILE in text_or_empty(root / path)]}
+    return {"sparkd": _active_sparkd_directory(root), "profiles": [path for path in PROFILES if FILE in read_text_or_empty(root / path)]}
 
 
-def _sparkd_directory(root: Path) -> str:
+def _active_sparkd_directory(root: Path) -> str:
     """Return the name of the active sparkd installation, which includes its release and checksum, or an empty string."""
     name = Path(os.path.realpath(root / SPARKD_COMMAND)).parent.parent.name
-    return name if sparkd_release(name) else ""
+    return name if parse_sparkd_release(name) else ""

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 from typing import TypedDict
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import parse_version
 
 
 class Record(TypedDict):
@@ -25,13 +25,13 @@ class HostDeployment(TypedDict):
     stale: bool  # The installation has changed since the record was written.
 
 
-def newest_change(deployments: Iterable[HostDeployment]) -> Record | None:
+def newest_change_record(deployments: Iterable[HostDeployment]) -> Record | None:
     """Return the newest record that lists the expected digests, or None if there is no such record."""
     records = [deployment["record"] for deployment in deployments]
     return max((record for record in records if record and record["expected"]), key=lambda record: record["change"], default=None)
 
 
-def has_missed(host: str, record: Record | None, newest: Record | None) -> bool:
+def has_missed_change(host: str, record: Record | None, newest: Record | None) -> bool:
     """Return whether a host with `record` lacks settings that the change `newest` has for that host."""
     if newest is None or host not in newest["expected"]:
         return False
@@ -41,12 +41,12 @@ def has_missed(host: str, record: Record | None, newest: Record | None) -> bool:
     return record["change"] <= newest["change"] and record["settings"] != newest["expected"][host]
 
 
-def release_order(release: str) -> tuple[int, ...]:
+def release_sort_key(release: str) -> tuple[int, ...]:
     """Return the sort key of a release such as 0.10.1. An unknown release sorts first."""
-    return numbers_of(release)[:3]
+    return parse_version(release)[:3]
 
 
-def sparkd_release(directory_name: str) -> str:
+def parse_sparkd_release(directory_name: str) -> str:
     """Return the release in the name of a sparkd installation, or an empty string for any other name."""
     match = re.match(r"sparkd-(\d[^-]*)-", directory_name)
     return match[1] if match else ""

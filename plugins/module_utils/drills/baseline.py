@@ -80,6 +80,6 @@ BASELINES: Mapping[str, Mapping[str, Baseline]] = {
 }
 
 
-def of(drill: str) -> dict[str, dict[str, Any]]:
+def baselines_for_drill(drill: str) -> dict[str, dict[str, Any]]:
     """Return a drill's reference values by check name, or an empty dict if it has none."""
     return {check: asdict(one) for check, one in BASELINES.get(drill, {}).items()}

@@ -21,7 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import page as report_page
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import Clock
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.recovery import AS_IT_WAS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
 
 #: Some faults, such as a power cut, are injected from the Ansible controller into the test cluster's containers. Their results are recorded
@@ -37,7 +37,7 @@ SPARKD_SOURCE = Path(__file__).resolve().parents[3] / "daemons" / "sparkd" / "__
 TURNS = "turns.jsonl"
 
 
-def host_answers(variables: Mapping[str, Any], name: str, lab_name: str) -> dict[str, Mapping[str, Any]]:
+def task_results_by_host(variables: Mapping[str, Any], name: str, lab_name: str) -> dict[str, Mapping[str, Any]]:
     """Return the task result registered as `name` for each host, plus the controller's result registered as `lab_name`."""
     hosts = list(variables.get("ansible_play_hosts_all", ()))
     found: dict[str, Mapping[str, Any]] = {}
@@ -54,25 +54,27 @@ def host_answers(variables: Mapping[str, Any], name: str, lab_name: str) -> dict
     return found
 
 
-def unknown_tags(variables: Mapping[str, Any]) -> str:
+def unknown_tags_error(variables: Mapping[str, Any]) -> str:
     """Return an error message if --tags contains a tag that no drill has, or an empty string."""
-    why: str = definitions.unknown_tags(set(variables.get("ansible_run_tags") or ()) - _SPECIAL_TAGS)
+    why: str = definitions.unknown_tags_error(set(variables.get("ansible_run_tags") or ()) - _SPECIAL_TAGS)
     return why
 
 
-def healing_results(variables: Mapping[str, Any], drill_dir: str) -> tuple[list[dict[str, Any]], list[str]]:
+def cleanup_records_and_errors(variables: Mapping[str, Any], drill_dir: str) -> tuple[list[dict[str, Any]], list[str]]:
     """Return the cleanup records for steps.jsonl, and one terminal line for each failed rollback."""
-    results = host_answers(variables, "__drill_healed", "__drill_lab_healed")
+    results = task_results_by_host(variables, "__drill_healed", "__drill_lab_healed")
     for host in results.keys() & set(variables.get("ansible_play_hosts_all", ())):
-        if why := _not_moved_back(variables["hostvars"][host].get("__drill_moved_back"), str(variables.get("inventory_dir", "inventory"))):
+        if why := _master_move_back_error(
+            variables["hostvars"][host].get("__drill_moved_back"), str(variables.get("inventory_dir", "inventory"))
+        ):
             results[host] = {**results[host], "not_healed": [*(results[host].get("not_healed") or ()), why]}
-    left = ((host, line) for host, lines in summaries.unhealed_faults(results, drill_dir).items() for line in lines)
-    return summaries.healing_records(results, drill_dir), [
+    left = ((host, line) for host, lines in summaries.failed_rollbacks_by_host(results, drill_dir).items() for line in lines)
+    return summaries.cleanup_records(results, drill_dir), [
         f"ROLLBACK FAILED: {line if host in line else f'{host}: {line}'}" for host, line in left
     ]
 
 
-def _not_moved_back(answer: Any, inventory: str) -> str:
+def _master_move_back_error(answer: Any, inventory: str) -> str:
     """Return recovery instructions if the drill moved the master to another host and could not move it back, or an empty string."""
     if not isinstance(answer, Mapping) or answer.get("skipped"):
         return ""
@@ -80,10 +82,12 @@ def _not_moved_back(answer: Any, inventory: str) -> str:
     if not error:
         return ""
     by_hand = f"ansible-playbook -i {inventory}/{AS_IT_WAS} site.yml"
-    return f"The master could not be moved back to its original host: {one_line(error)}. To move it manually, run: {by_hand}"
+    return f"The master could not be moved back to its original host: {to_single_line(error)}. To move it manually, run: {by_hand}"
 
 
-def about(given: Mapping[str, Any], variables: Mapping[str, Any], deployment: str, zero: float | None = None) -> reports.About:
+def build_report_metadata(
+    given: Mapping[str, Any], variables: Mapping[str, Any], deployment: str, zero: float | None = None
+) -> reports.About:
     """Return the report metadata. `given` has the keys cluster, daemons, spark and lab.
 
     The report index shows only the newest report for each deployment name. For the container test cluster (the lab), that name is
@@ -128,11 +132,11 @@ def inventory_hash(groups: Mapping[str, Sequence[str]]) -> str:
     return hashlib.sha256(json.dumps(kept, sort_keys=True).encode()).hexdigest()
 
 
-def write(directory: Path, report: Mapping[str, Any], logs: Mapping[str, str]) -> Path:
+def write_report_files(directory: Path, report: Mapping[str, Any], logs: Mapping[str, str]) -> Path:
     """Write report.json, junit.xml and report.html, and return the path of report.json. Raises OSError."""
     directory.mkdir(parents=True, exist_ok=True)
-    (directory / "report.html").write_text(report_page.page(report, logs), encoding="utf-8")
-    (directory / "junit.xml").write_text(junit.suite([report]), encoding="utf-8")
+    (directory / "report.html").write_text(report_page.render_report_page(report, logs), encoding="utf-8")
+    (directory / "junit.xml").write_text(junit.render_junit_xml([report]), encoding="utf-8")
     file = directory / "report.json"
     # Write report.json last, with an atomic rename. If report.json exists, report.html and junit.xml are then complete too.
     atomic_files.write(file, json.dumps(report, indent=2).encode() + b"\n")
@@ -147,13 +151,13 @@ def read_lines(path: Path) -> list[str]:
         return []
 
 
-def recorded(directory: Path) -> dict[str, list[str]]:
+def read_recorded_files(directory: Path) -> dict[str, list[str]]:
     """Return the lines of each recorded file, by file name."""
     names = sorted(path for pattern in ("*.jsonl", "*.json", "*.log") for path in directory.glob(pattern))
     return {path.name: read_lines(path) for path in names if path.is_file()}
 
 
-def logs(directory: Path) -> dict[str, str]:
+def read_daemon_logs(directory: Path) -> dict[str, str]:
     """Return the daemon logs, keyed by "HOST UNIT"."""
     found = {}
     for path in sorted(directory.glob("logs/*/*")):
@@ -176,13 +180,13 @@ def load_reports(files: Sequence[Path]) -> tuple[list[ReportFile], list[str]]:
     found, unread = [], []
     for file in files:
         try:
-            found.append(ReportFile(reports.read(file.read_text(encoding="utf-8")), file))
+            found.append(ReportFile(reports.parse_report(file.read_text(encoding="utf-8")), file))
         except (OSError, ValueError, reports.ReportError) as error:
-            unread.append(one_line(f"{file} was skipped: {error}"))
+            unread.append(to_single_line(f"{file} was skipped: {error}"))
     return found, unread
 
 
-def clock_of(results: Mapping[str, Any]) -> Clock:
+def parse_clock_readings(results: Mapping[str, Any]) -> Clock:
     """Return a Clock from the clock readings that a task recorded."""
     return Clock(**{name: float(value) for name, value in results.items()})
 
@@ -196,18 +200,18 @@ def write_steps(
     """
     results: list[Mapping[str, Any]] = []
     if clock:
-        known = clock_of(clock)
-        begin = known.of_controller(begun)
+        known = parse_clock_readings(clock)
+        begin = known.controller_to_observer_time(begun)
         results = [{"kind": "begin", "monotonic": begin, "wall": begin + known.wall - known.monotonic, "host": seat}, *steps]
     path.write_text("".join(json.dumps(line) + "\n" for line in [*results, *healed]), encoding="utf-8")
 
 
-def stream_recorded(directory: Path) -> dict[str, Iterator[str]]:
+def stream_recorded_files(directory: Path) -> dict[str, Iterator[str]]:
     """Return a line iterator for each recorded file, by file name, so that large files are never fully loaded into memory."""
     names = sorted(path for pattern in ("*.jsonl", "*.json") for path in directory.glob(pattern))
-    return {path.name: _read(path) for path in names if path.is_file()}
+    return {path.name: _stream_lines(path) for path in names if path.is_file()}
 
 
-def _read(path: Path) -> Iterator[str]:
+def _stream_lines(path: Path) -> Iterator[str]:
     with path.open(encoding="utf-8", errors="replace") as file:
         yield from file

@@ -54,11 +54,11 @@ _QUEUE = (*_OBSERVED, *_LED, *_BACK, "old_leader_standby", "jobs_failed", "execu
 # A max_median_* threshold limits the median of three or more runs. None means that the value is reported but not limited.
 
 
-def _session(more: float) -> Timeout:
+def _session_timeout_threshold(more: float) -> Timeout:
     return Timeout(more, sessions=1)
 
 
-def _after_election(more: float) -> Timeout:
+def _limit_with_zookeeper_election(more: float) -> Timeout:
     """Return a time limit for a fault that takes down both the Spark leader and the ZooKeeper leader.
 
     The ZooKeeper followers first wait for their sync timeout, and then elect a new ZooKeeper leader in about 1 s. That leader restarts all
@@ -68,7 +68,7 @@ def _after_election(more: float) -> Timeout:
     return Timeout(more + 1, sessions=1, sync_timeouts=1)
 
 
-def _timeouts(count: int, more: float) -> Timeout:
+def _worker_timeouts_threshold(count: int, more: float) -> Timeout:
     return Timeout(more, worker_timeouts=count)
 
 
@@ -77,7 +77,7 @@ _LOST_TASKS = {
     # After the silence timeout, the leader confirms one write and probes the host for 1.5 s. It then notifies the application.
     SPARKD: Timeout(3, silence_timeouts=1),
     # The leader checks for dead workers once per worker timeout, so detection can take two timeouts.
-    APACHE: _timeouts(2, 5),
+    APACHE: _worker_timeouts_threshold(2, 5),
 }
 #: The same time if the host also ran the leader. A new sparkd leader gets 1 s more, because it must first connect to the application.
 _LOST_TASKS_WITH_LEADER = {SPARKD: Timeout(4, detections=1), APACHE: Timeout(0, failovers=1) + _LOST_TASKS[APACHE]}
@@ -110,7 +110,7 @@ DEFAULTS: Mapping[str, Bounds] = {
         # The time until a new submission is accepted. It covers the start of the Python client and the master's write of the submission.
         "max_new_submission_s": 5,
         # A leader that is cut off from ZooKeeper keeps reporting ALIVE for 0.75 x the ZooKeeper session timeout.
-        "max_step_down_s": _session(0),
+        "max_step_down_s": _session_timeout_threshold(0),
         # The time from restarting the first master, or from the return of the ZooKeeper quorum, until a master reports ALIVE.
         "max_led_again_s": 3,
         "max_lost_tasks_s": _LOST_TASKS[SPARKD],
@@ -143,7 +143,9 @@ DEFAULTS: Mapping[str, Bounds] = {
 }
 
 
-def _failover(most: float | Timeout | None, submission: float | Timeout | None, workers_: float | Timeout | None, **more: Any) -> Bounds:
+def _failover_thresholds(
+    most: float | Timeout | None, submission: float | Timeout | None, workers_: float | Timeout | None, **more: Any
+) -> Bounds:
     """Return the thresholds of a drill that causes a failover.
 
     The arguments limit the time without a leader, the time until a submission is accepted, and the time until all workers are registered
@@ -153,13 +155,13 @@ def _failover(most: float | Timeout | None, submission: float | Timeout | None, 
     return limits | {f"max_{name}_s": value for name, value in more.items()}
 
 
-def _back(workers_: float, stall: float | Timeout | None = None, answer: float | Timeout | None = None) -> Bounds:
+def _worker_return_thresholds(workers_: float, stall: float | Timeout | None = None, answer: float | Timeout | None = None) -> Bounds:
     """Return the threshold for a worker's return and, if given, the thresholds for job stalls and spark-shell responses."""
     limits: dict[str, float | Timeout | None] = {"max_workers_back_s": workers_}
     return limits | ({} if stall is None else {"max_job_stall_s": stall}) | ({} if answer is None else {"max_shell_answer_s": answer})
 
 
-def _host_lost(kind: str, lost_tasks: Timeout, boots: bool) -> Bounds:
+def _host_loss_thresholds(kind: str, lost_tasks: Timeout, boots: bool) -> Bounds:
     """Return the thresholds for the loss of a worker's host, whose tasks must run again within `lost_tasks`."""
     limits: dict[str, float | Timeout] = {
         "max_lost_tasks_s": lost_tasks,
@@ -171,9 +173,9 @@ def _host_lost(kind: str, lost_tasks: Timeout, boots: bool) -> Bounds:
     return limits
 
 
-def _leader_host_lost(boots: bool) -> Mapping[str, Bounds]:
+def _leader_host_loss_thresholds(boots: bool) -> Mapping[str, Bounds]:
     """Return the thresholds for the loss of a host with the leader and a worker. Only a new leader can report the lost executors."""
-    return {kind: _host_lost(kind, _LOST_TASKS_WITH_LEADER[kind], boots) for kind in KINDS}
+    return {kind: _host_loss_thresholds(kind, _LOST_TASKS_WITH_LEADER[kind], boots) for kind in KINDS}
 
 
 #: Thresholds for a clean stop. The leader deletes its ZooKeeper election node before it exits, so no timeout has to expire.
@@ -185,8 +187,12 @@ _HANDS_OVER: Mapping[str, Bounds] = {
 #: covers the session timeout, one ZooKeeper tick (1 s) and a margin of 1 s. The limits for jobs and spark-shell commands are raised too,
 #: because an application's request to the old leader waits until there is a new leader.
 _SILENT: Mapping[str, Bounds] = {
-    SPARKD: _failover(_session(2), _session(4), _session(3), job_stall=15, shell_answer=15),
-    APACHE: _failover(_session(6), _session(36), _session(10), job_stall=20, shell_answer=25),
+    SPARKD: _failover_thresholds(
+        _session_timeout_threshold(2), _session_timeout_threshold(4), _session_timeout_threshold(3), job_stall=15, shell_answer=15
+    ),
+    APACHE: _failover_thresholds(
+        _session_timeout_threshold(6), _session_timeout_threshold(36), _session_timeout_threshold(10), job_stall=20, shell_answer=25
+    ),
 }
 #: Thresholds for drills that kill all masters. Recovery is measured from the restart of the first master.
 #: max_step_down_s is how long ALIVE responses may still arrive after the kill. 1 s is enough for responses that were already in transit.
@@ -196,21 +202,21 @@ _ALL_MASTERS: Mapping[str, Bounds] = {
     APACHE: {"max_step_down_s": 1, "max_led_again_s": 60, "max_first_submission_s": 90, "max_workers_back_s": 90},
 }
 #: Thresholds for a cluster with a single master. systemd restarts the master, which then reads its recovery directory.
-_ONE_MASTER: Mapping[str, Bounds] = {SPARKD: _failover(5, 6, 6), APACHE: _failover(45, 75, 60)}
+_ONE_MASTER: Mapping[str, Bounds] = {SPARKD: _failover_thresholds(5, 6, 6), APACHE: _failover_thresholds(45, 75, 60)}
 #: Thresholds for the loss of a ZooKeeper server. An Apache leader that was connected to it exits, which causes a failover.
-_SERVER_LOST: Mapping[str, Bounds] = {APACHE: _back(30, 20, 25)}
+_SERVER_LOST: Mapping[str, Bounds] = {APACHE: _worker_return_thresholds(30, 20, 25)}
 #: Thresholds for a worker restart, measured from the start of its systemd unit. An Apache worker must also start a JVM and launch new
 #: executors.
-_WORKER_AGAIN: Mapping[str, Bounds] = {SPARKD: _back(10), APACHE: _back(60, 30, 40)}
+_WORKER_AGAIN: Mapping[str, Bounds] = {SPARKD: _worker_return_thresholds(10), APACHE: _worker_return_thresholds(60, 30, 40)}
 #: Thresholds for killing a worker together with its executors. The kernel resets the executors' connections, so Spark detects the loss
 #: without waiting for a timeout. The remaining executors then recompute the lost data.
 _WORKER_LOST: Mapping[str, Bounds] = {
-    SPARKD: _back(10, _RECOMPUTE_S[SPARKD], _NEW_EXECUTOR_S[SPARKD]),
-    APACHE: _back(60, _RECOMPUTE_S[APACHE], _NEW_EXECUTOR_S[APACHE]),
+    SPARKD: _worker_return_thresholds(10, _RECOMPUTE_S[SPARKD], _NEW_EXECUTOR_S[SPARKD]),
+    APACHE: _worker_return_thresholds(60, _RECOMPUTE_S[APACHE], _NEW_EXECUTOR_S[APACHE]),
 }
 #: Limits for the failover, the first submission and the workers' return when a host with a worker and a ZooKeeper server is lost.
 #: An Apache leader exits if it was connected to that ZooKeeper server. The new leader then waits for the dead worker during its recovery.
-_WITH_SERVER = (_session(15), _session(45), 60)
+_WITH_SERVER = (_session_timeout_threshold(15), _session_timeout_threshold(45), 60)
 
 # --- Known weaknesses of the Apache daemons. These allowances do not apply to sparkd ---
 
@@ -221,7 +227,7 @@ _CHANGES = {"states_wrong": _STATES, "submissions_lost": _QUEUED}
 _TWO = {"two_leaders": _OVERLAP, "first_word_standby": _OVERLAP, **_CHANGES}
 
 
-def _may_change(most: int) -> Difference:
+def _allow_leader_changes(most: int) -> Difference:
     """Return the expectations for a drill in which the Apache leader may change up to `most` times.
 
     An Apache leader exits if it loses its ZooKeeper server, so the drill checks the failover instead of requiring an unchanged leader.
@@ -241,7 +247,7 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The leading master is killed",
         "Sends SIGKILL to the leader's process. systemd restarts it.",
-        steps_leader.leader_kill,
+        steps_leader.leader_kill_steps,
         _FAILOVER,
         allowed=_CHANGES,
         spark_test="single-master-halt",
@@ -253,7 +259,7 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The leading master is stopped",
         "Runs systemctl stop on the leader, as stop-master.sh does. Starts it again after another master takes over.",
-        steps_leader.leader_stop,
+        steps_leader.leader_stop_steps,
         _FAILOVER,
         bounds=_HANDS_OVER,
         allowed=_CHANGES,
@@ -266,7 +272,7 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The leading master hangs",
         "Pauses the leader with SIGSTOP for longer than its session and watchdog timeouts, then sends SIGCONT.",
-        steps_leader.leader_hang,
+        steps_leader.leader_hang_steps,
         _RETURNS,
         bounds=_SILENT,
         allowed=_TWO,
@@ -279,7 +285,7 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The leading master hangs without a watchdog",
         "Sets WatchdogSec=0 and pauses the leader for longer than its session timeout. The same process then resumes.",
-        steps_leader.leader_hang_unwatched,
+        steps_leader.hang_without_watchdog_steps,
         (*_RETURNS, "same_process"),
         bounds=_SILENT,
         needs=Needs(kinds=(SPARKD,)),
@@ -290,92 +296,96 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The leading master's host loses power",
         "Drops all packets of the leader's host, then kills the host. The ZooKeeper leader is on another host.",
-        steps_leader.leader_power_cut,
+        steps_leader.leader_power_cut_steps,
         (*_FAILOVER, "lost_tasks"),
         bounds={
             # The host, including its ZooKeeper server, has to boot first.
             SPARKD: {**_SILENT[SPARKD], "max_standby_back_s": _BOOT_S[SPARKD]},
-            APACHE: {**_SILENT[APACHE], "max_median_failover_s": _session(3), "max_standby_back_s": _BOOT_S[APACHE]},
+            APACHE: {**_SILENT[APACHE], "max_median_failover_s": _session_timeout_threshold(3), "max_standby_back_s": _BOOT_S[APACHE]},
         },
         allowed=_CHANGES,
         needs=_ENSEMBLE,
         lab_only=KINDS,
         hits=("leader",),
-        lost=steps_workers.lost_leader,
+        lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.leaders_apart,
+        arrange=steps_before.separate_leaders,
         stage=MAP,
-        bounds_with_worker=_leader_host_lost(boots=True),
+        bounds_with_worker=_leader_host_loss_thresholds(boots=True),
     ),
     Drill(
         "leader_power_cut_both",
         "leader",
         "The host of the Spark and ZooKeeper leaders loses power",
         "Drops all packets of the host that runs both leaders, then kills the host.",
-        steps_leader.leader_power_cut,
+        steps_leader.leader_power_cut_steps,
         (*_FAILOVER, "lost_tasks"),
         bounds={
             # The same thresholds as in the drill leader_power_cut, plus the time that ZooKeeper needs to elect its own new leader.
-            SPARKD: _failover(*map(_after_election, (2, 4, 3)), standby_back=_BOOT_S[SPARKD], job_stall=15, shell_answer=15),
+            SPARKD: _failover_thresholds(
+                *map(_limit_with_zookeeper_election, (2, 4, 3)), standby_back=_BOOT_S[SPARKD], job_stall=15, shell_answer=15
+            ),
             APACHE: {
-                **_failover(*map(_after_election, (6, 36, 10)), standby_back=_BOOT_S[APACHE], job_stall=20, shell_answer=25),
-                "max_median_failover_s": _after_election(3),
+                **_failover_thresholds(
+                    *map(_limit_with_zookeeper_election, (6, 36, 10)), standby_back=_BOOT_S[APACHE], job_stall=20, shell_answer=25
+                ),
+                "max_median_failover_s": _limit_with_zookeeper_election(3),
             },
         },
         allowed=_CHANGES,
         needs=_ENSEMBLE,
         lab_only=KINDS,
         hits=("leader",),
-        lost=steps_workers.lost_leader,
+        lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.leaders_together,
+        arrange=steps_before.colocate_leaders,
         stage=MAP,
-        bounds_with_worker=_leader_host_lost(boots=True),
+        bounds_with_worker=_leader_host_loss_thresholds(boots=True),
     ),
     Drill(
         "leader_partition",
         "leader",
         "The leading master is partitioned",
         "Disconnects the leader from ZooKeeper and all hosts except the controller, for longer than its session timeout.",
-        steps_leader.leader_partition,
+        steps_leader.leader_partition_steps,
         (*_RETURNS, "lost_tasks"),
         bounds=_SILENT,
         allowed=_TWO,
         needs=_ENSEMBLE,
         lab_only=(APACHE,),
         hits=("leader",),
-        lost=steps_workers.lost_leader,
+        lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.leader_without_worker,
+        arrange=steps_before.move_leader_off_workers,
         soak=True,
         stage=MAP,
-        bounds_with_worker=_leader_host_lost(boots=False),
+        bounds_with_worker=_leader_host_loss_thresholds(boots=False),
     ),
     Drill(
         "leader_partition_server",
         "leader",
         "The leading master is partitioned together with its ZooKeeper server",
         "Disconnects the leader's host for longer than the session timeout. The leader can still reach its local ZooKeeper server.",
-        steps_leader.leader_partition_server,
+        steps_leader.partition_with_zookeeper_steps,
         (*_RETURNS, "lost_tasks"),
         bounds=_SILENT,
         allowed=_TWO,
         needs=_ENSEMBLE,
         lab_only=(APACHE,),
         hits=("leader",),
-        lost=steps_workers.lost_leader,
+        lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.leaders_apart,
+        arrange=steps_before.separate_leaders,
         soak=True,
         stage=MAP,
-        bounds_with_worker=_leader_host_lost(boots=False),
+        bounds_with_worker=_leader_host_loss_thresholds(boots=False),
     ),
     Drill(
         "leader_disk_full",
         "leader",
         "The leading master's disk is full",
         "Leaves no free space in the leader's directories and kills the leader. It must restart and lead again with a full disk.",
-        steps_leader.leader_disk_full,
+        steps_leader.leader_disk_full_steps,
         _FAILOVER,
         allowed=_CHANGES,
         # With two masters, the leader changes three times: the first leader is killed, it takes over again with a full disk, and it is
@@ -389,7 +399,7 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The old leader returns",
         "Sends SIGKILL to the leader. Starts it again only after another master has taken over.",
-        steps_leader.old_leader_returns,
+        steps_leader.old_leader_returns_steps,
         _RETURNS,
         allowed=_CHANGES,
         held=True,
@@ -400,7 +410,7 @@ _ALL: tuple[Drill, ...] = (
         "leader",
         "The leader hands over",
         "Runs systemctl restart on the leader.",
-        steps_leader.handover,
+        steps_leader.handover_steps,
         _FAILOVER,
         bounds=_HANDS_OVER,
         allowed=_CHANGES,
@@ -411,7 +421,7 @@ _ALL: tuple[Drill, ...] = (
         "masters",
         "Three leaders are killed in succession",
         "Sends SIGKILL to the current leader three times. Each master stays down until another master takes over.",
-        steps_masters.rolling_outage,
+        steps_masters.rolling_outage_steps,
         (*_OBSERVED, *_LED, *_BACK, *_RUNNING, *_ACCEPTED, *_AFTER),
         allowed=_CHANGES,
         ends=ANYBODY,
@@ -427,7 +437,7 @@ _ALL: tuple[Drill, ...] = (
         "masters",
         "All masters are down",
         "Sends SIGKILL to all masters and keeps them down for 10 s.",
-        steps_masters.all_masters_down,
+        steps_masters.all_masters_down_steps,
         _OUTAGE,
         bounds=_ALL_MASTERS,
         allowed=_CHANGES,
@@ -443,7 +453,7 @@ _ALL: tuple[Drill, ...] = (
         "masters",
         "A standby is killed",
         "Sends SIGKILL to a standby master. The leader must keep its latch.",
-        steps_masters.standby_kill,
+        steps_masters.standby_kill_steps,
         (*_OBSERVED, *_KEPT, "standby_back", "workers_same", *_RUNNING, *_ACCEPTED, *_AFTER),
         ends=SAME,
         changes=(0, 0),
@@ -455,7 +465,7 @@ _ALL: tuple[Drill, ...] = (
         "masters",
         "The only master is killed twice",
         "Sends SIGKILL to the master twice. systemd restarts it each time.",
-        steps_masters.single_master_restart,
+        steps_masters.single_master_restart_steps,
         (*_OBSERVED, "failover", "first_submission", "workers_back", *_RUNNING, *_SUBMITTED, *_AFTER),
         bounds=_ONE_MASTER,
         allowed=_CHANGES,
@@ -471,7 +481,7 @@ _ALL: tuple[Drill, ...] = (
         "ensemble",
         "A ZooKeeper follower is lost",
         "Sends SIGKILL to a ZooKeeper follower and keeps it down for longer than the session timeout.",
-        steps_ensemble.zookeeper_follower_loss,
+        steps_ensemble.zookeeper_follower_loss_steps,
         _SAME,
         bounds=_SERVER_LOST,
         allowed=_CHANGES,
@@ -479,7 +489,7 @@ _ALL: tuple[Drill, ...] = (
         changes=(0, 0),
         needs=_ENSEMBLE,
         held=True,
-        apache=_may_change(1),
+        apache=_allow_leader_changes(1),
         quick=True,
         soak=True,
     ),
@@ -488,7 +498,7 @@ _ALL: tuple[Drill, ...] = (
         "ensemble",
         "The ZooKeeper leader is lost",
         "Sends SIGKILL to the ZooKeeper leader and keeps it down for longer than the session timeout.",
-        steps_ensemble.zookeeper_leader_loss,
+        steps_ensemble.zookeeper_leader_loss_steps,
         _SAME,
         bounds=_SERVER_LOST,
         allowed=_CHANGES,
@@ -496,7 +506,7 @@ _ALL: tuple[Drill, ...] = (
         changes=(0, 0),
         needs=_ENSEMBLE,
         held=True,
-        apache=_may_change(2),
+        apache=_allow_leader_changes(2),
         soak=True,
     ),
     Drill(
@@ -504,7 +514,7 @@ _ALL: tuple[Drill, ...] = (
         "ensemble",
         "ZooKeeper temporarily loses its quorum",
         "Sends SIGKILL to enough ZooKeeper servers to break the quorum, and keeps them down for at least 20 s.",
-        steps_ensemble.zookeeper_quorum_loss,
+        steps_ensemble.zookeeper_quorum_loss_steps,
         _OUTAGE,
         bounds={
             # The restarted ZooKeeper servers need a few seconds to form a quorum. These times are measured from when the quorum is back.
@@ -527,7 +537,7 @@ _ALL: tuple[Drill, ...] = (
         "ensemble",
         "ZooKeeper loses all data",
         "Kills all ZooKeeper servers, deletes their data and keeps them down for at least 10 s. The masters must restore the state.",
-        steps_ensemble.ensemble_data_loss,
+        steps_ensemble.ensemble_data_loss_steps,
         _OUTAGE,
         bounds={
             # These times are measured from when the ZooKeeper quorum is back. Each master checks ZooKeeper once per second and opens a new
@@ -546,7 +556,7 @@ _ALL: tuple[Drill, ...] = (
         "ensemble",
         "ZooKeeper is slow",
         "Pauses every ZooKeeper server for 0.2 s at a time, so that it runs only 20% of the time, for 20 s.",
-        steps_ensemble.zookeeper_slow,
+        steps_ensemble.slow_zookeeper_steps,
         (*_SAME, "servers_slow"),
         bounds=_SERVER_LOST,
         allowed=_CHANGES,
@@ -554,7 +564,7 @@ _ALL: tuple[Drill, ...] = (
         changes=(0, 0),
         needs=_ENSEMBLE,
         held=True,
-        apache=_may_change(2),
+        apache=_allow_leader_changes(2),
         soak=True,
     ),
     Drill(
@@ -562,13 +572,13 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "A worker is killed with its executors and drivers",
         "Sends SIGKILL to all processes in a worker's unit. The worker stays down until its work has moved to other workers.",
-        steps_workers.worker_kill,
+        steps_workers.worker_kill_steps,
         _MOVED,
         bounds=_WORKER_LOST,
         ends=SAME,
         changes=(0, 0),
         needs=_TWO_WORKERS,
-        lost=steps_workers.lost_worker,
+        lost=steps_workers.target_worker_hosts,
         held=True,
         soak=True,
     ),
@@ -577,13 +587,13 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "A worker is restarted",
         "Runs systemctl restart on a worker. With sparkd, its executors and drivers keep running.",
-        steps_workers.worker_restart,
+        steps_workers.worker_restart_steps,
         _WORKERS,
         bounds=_WORKER_AGAIN,
         ends=SAME,
         changes=(0, 0),
         needs=_TWO_WORKERS,
-        lost=steps_workers.lost_apache_worker,
+        lost=steps_workers.target_worker_if_apache,
         soak=True,
     ),
     Drill(
@@ -591,13 +601,13 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "A worker's main process is killed",
         "Sends SIGKILL to the worker daemon only. With sparkd, its executors and drivers keep running.",
-        steps_workers.worker_main_kill,
+        steps_workers.main_process_kill_steps,
         _WORKERS,
         bounds=_WORKER_AGAIN,
         ends=SAME,
         changes=(0, 0),
         needs=_TWO_WORKERS,
-        lost=steps_workers.lost_apache_worker,
+        lost=steps_workers.target_worker_if_apache,
         quick=True,
         soak=True,
     ),
@@ -606,12 +616,14 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "A worker's host loses power",
         "Drops all packets of a worker's host during a map task, then kills the host. The host stays down until its work has moved.",
-        steps_workers.worker_power_cut,
+        steps_workers.worker_power_cut_steps,
         (*_MOVED, "lost_tasks"),
         bounds={
-            SPARKD: _host_lost(SPARKD, _LOST_TASKS[SPARKD], boots=True),
+            SPARKD: _host_loss_thresholds(SPARKD, _LOST_TASKS[SPARKD], boots=True),
             # The job limits allow two worker timeouts to detect the loss, and a third for the recovery of a new leader.
-            APACHE: _failover(*_WITH_SERVER, job_stall=_timeouts(3, 45), shell_answer=_timeouts(3, 60)),
+            APACHE: _failover_thresholds(
+                *_WITH_SERVER, job_stall=_worker_timeouts_threshold(3, 45), shell_answer=_worker_timeouts_threshold(3, 60)
+            ),
         },
         allowed=_CHANGES,
         ends=SAME,
@@ -619,11 +631,11 @@ _ALL: tuple[Drill, ...] = (
         needs=_TWO_WORKERS,
         lab_only=KINDS,
         hits=("worker",),
-        lost=steps_workers.lost_worker,
+        lost=steps_workers.target_worker_hosts,
         held=True,
         # The host may also run the ZooKeeper server that an Apache leader is connected to. That leader then exits.
-        apache=_may_change(2),
-        arrange=steps_workers.leaders_on_other_hosts,
+        apache=_allow_leader_changes(2),
+        arrange=steps_workers.move_leaders_off_target_host,
         stage=MAP,
     ),
     Drill(
@@ -631,11 +643,11 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "A worker's host loses power during a shuffle",
         "Drops all packets of a worker's host, then kills the host. Tasks on the other hosts then fetch shuffle data from that host.",
-        steps_workers.worker_power_cut,
+        steps_workers.worker_power_cut_steps,
         (*_MOVED, "blocked_fetch"),
         bounds={
             SPARKD: {
-                **_host_lost(SPARKD, _LOST_TASKS[SPARKD], boots=True),
+                **_host_loss_thresholds(SPARKD, _LOST_TASKS[SPARKD], boots=True),
                 "max_job_stall_s": _BLOCKED_FETCH + Timeout(_RECOMPUTE_S[SPARKD]),
             },
         },
@@ -644,9 +656,9 @@ _ALL: tuple[Drill, ...] = (
         needs=Needs(workers_min=2, kinds=(SPARKD,)),
         lab_only=KINDS,
         hits=("worker",),
-        lost=steps_workers.lost_worker,
+        lost=steps_workers.target_worker_hosts,
         held=True,
-        arrange=steps_workers.leaders_on_other_hosts,
+        arrange=steps_workers.move_leaders_off_target_host,
         stage=FETCH,
     ),
     Drill(
@@ -654,12 +666,14 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "A worker's host freezes",
         "Pauses all processes on a worker's host until the leader detects the loss, then resumes them.",
-        steps_workers.worker_freeze,
+        steps_workers.worker_freeze_steps,
         _MOVED,
         bounds={
             # A frozen host's kernel still answers TCP probes, so only the worker timeout detects the loss.
-            SPARKD: _back(60, _timeouts(2, 30), _timeouts(2, 45)),
-            APACHE: _failover(*_WITH_SERVER, job_stall=_timeouts(2, 30), shell_answer=_timeouts(2, 45)),
+            SPARKD: _worker_return_thresholds(60, _worker_timeouts_threshold(2, 30), _worker_timeouts_threshold(2, 45)),
+            APACHE: _failover_thresholds(
+                *_WITH_SERVER, job_stall=_worker_timeouts_threshold(2, 30), shell_answer=_worker_timeouts_threshold(2, 45)
+            ),
         },
         allowed=_CHANGES,
         ends=SAME,
@@ -667,10 +681,10 @@ _ALL: tuple[Drill, ...] = (
         needs=_TWO_WORKERS,
         lab_only=KINDS,
         hits=("worker",),
-        lost=steps_workers.lost_worker,
+        lost=steps_workers.target_worker_hosts,
         held=True,
-        apache=_may_change(2),
-        arrange=steps_workers.leaders_on_other_hosts,
+        apache=_allow_leader_changes(2),
+        arrange=steps_workers.move_leaders_off_target_host,
         stage=MAP,
     ),
     Drill(
@@ -678,16 +692,16 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "The leading master and a worker are lost together",
         "Sends SIGKILL to the leader and to all processes in a worker's unit. The worker is kept down.",
-        steps_workers.leader_and_worker_loss,
+        steps_workers.leader_and_worker_loss_steps,
         (*_FAILOVER, "work_moved"),
         bounds={
             SPARKD: _WORKER_LOST[SPARKD],
             # The new leader waits for the dead worker for spark_recovery_timeout_s (10 s), or spark_worker_timeout_s on Spark 3.5.
-            APACHE: _failover(15, 45, 60, job_stall=40, shell_answer=50),
+            APACHE: _failover_thresholds(15, 45, 60, job_stall=40, shell_answer=50),
         },
         allowed=_CHANGES,
         needs=_TWO_WORKERS,
-        lost=steps_workers.lost_worker,
+        lost=steps_workers.target_worker_hosts,
         held=True,
     ),
     Drill(
@@ -695,17 +709,17 @@ _ALL: tuple[Drill, ...] = (
         "workers",
         "The leader and all workers are lost",
         "Sends SIGKILL to the leader and all worker units, and keeps them down for 10 s while a standby takes over.",
-        steps_workers.all_but_standby,
+        steps_workers.kill_all_but_standby_steps,
         _FAILOVER,
         bounds={
             # No job can run during the 10 s in which the workers are down. The thresholds also allow for the drill's own steps and for
             # executor startup.
-            SPARKD: _back(20, 90, 100),
-            APACHE: _failover(20, 120, 60, job_stall=120, shell_answer=130),
+            SPARKD: _worker_return_thresholds(20, 90, 100),
+            APACHE: _failover_thresholds(20, 120, 60, job_stall=120, shell_answer=130),
         },
         allowed=_CHANGES,
         needs=Needs(workers_max=_MAX_SEQUENTIAL_WORKERS),
-        lost=steps_workers.lost_workers,
+        lost=steps_workers.all_worker_hosts,
         held=True,
         spark_test="all-but-standby-failure",
     ),
@@ -714,7 +728,7 @@ _ALL: tuple[Drill, ...] = (
         "recovery",
         "The only master is killed during a word count",
         "Sends SIGKILL to the master while spark-shell runs a word count. The master recovers from its recovery directory.",
-        steps_recovery.filesystem_restart,
+        steps_recovery.filesystem_restart_steps,
         _FILES,
         bounds=_ONE_MASTER,
         allowed=_CHANGES,
@@ -728,12 +742,12 @@ _ALL: tuple[Drill, ...] = (
         "recovery",
         "The only master is stopped and started during a word count",
         "Runs stop-master.sh and then start-master.sh while spark-shell runs a word count.",
-        steps_recovery.filesystem_stop,
+        steps_recovery.filesystem_stop_steps,
         _FILES,
         bounds={
             # Most of the allowed time is not recovery: the drill keeps the master down for 5 s, and Ansible needs time to run each step.
-            SPARKD: _failover(15, 16, 6),
-            APACHE: _failover(55, 85, 60),
+            SPARKD: _failover_thresholds(15, 16, 6),
+            APACHE: _failover_thresholds(55, 85, 60),
         },
         allowed=_CHANGES,
         ends=SAME,
@@ -747,18 +761,18 @@ _ALL: tuple[Drill, ...] = (
         "recovery",
         "The only master moves to another host",
         "Sends SIGKILL to the master, then runs site.yml to deploy it on another host that mounts the same recovery directory.",
-        steps_recovery.filesystem_other_node,
+        steps_recovery.move_master_to_other_host_steps,
         _FILES,
         bounds={
             # The drill moves the master by running site.yml, which takes most of the allowed time. With the Apache daemons, site.yml also
             # restarts every worker, so jobs stall until their executors are replaced.
-            SPARKD: _failover(300, 310, 330, standby_back=330),
-            APACHE: _failover(300, 310, 330, standby_back=330, job_stall=120, shell_answer=130),
+            SPARKD: _failover_thresholds(300, 310, 330, standby_back=330),
+            APACHE: _failover_thresholds(300, 310, 330, standby_back=330, job_stall=120, shell_answer=130),
         },
         allowed=_CHANGES,
         needs=Needs(masters_min=1, masters_max=1, workers_min=2, modes=("FILESYSTEM",), shared=True),
         deployment="shared",
-        lost=steps_workers.lost_by_restart,
+        lost=steps_workers.all_workers_if_apache,
         held=True,
     ),
     Drill(
@@ -766,7 +780,7 @@ _ALL: tuple[Drill, ...] = (
         "control",
         "The only master is killed with recovery disabled",
         "Sends SIGKILL to the master in recovery mode NONE, and keeps it down while the drill observes the effects.",
-        steps_recovery.no_recovery,
+        steps_recovery.kill_without_recovery_steps,
         (
             *_OBSERVED,
             "nobody_leads",
@@ -790,15 +804,15 @@ _ALL: tuple[Drill, ...] = (
         "work",
         "A supervised driver survives the loss of the leader and its worker",
         "Sends SIGKILL to the leader, then to all processes of the worker that runs a supervised driver.",
-        steps_drivers.driver_supervise,
+        steps_drivers.supervised_driver_steps,
         (*_QUEUE, "supervised_attempts", "cores_same", "memory_same", "all_back", "left_behind"),
-        bounds={SPARKD: _back(10, 30), APACHE: _back(60, 45)},
+        bounds={SPARKD: _worker_return_thresholds(10, 30), APACHE: _worker_return_thresholds(60, 45)},
         allowed={
             "supervised_attempts": "A relaunched supervised driver may run while its first attempt is still running, or after it finished"
         },
         needs=Needs(workers_min=2, workers_max=_MAX_SEQUENTIAL_WORKERS),
         load=(JOBS,),
-        lost=steps_workers.lost_workers,
+        lost=steps_workers.all_worker_hosts,
         held=True,
     ),
     Drill(
@@ -806,7 +820,7 @@ _ALL: tuple[Drill, ...] = (
         "work",
         "Work is submitted while there is no master",
         "Sends SIGKILL to all masters, keeps them down for 10 s, and submits drivers during the outage.",
-        steps_drivers.submissions_during_outage,
+        steps_drivers.submissions_during_outage_steps,
         (*_OBSERVED, "nobody_leads", *_AGAIN, "workers_back", "outage_submissions", *_RUNNING, *_SUBMITTED, *_AFTER),
         bounds=_ALL_MASTERS,
         allowed=_CHANGES,
@@ -820,7 +834,7 @@ _ALL: tuple[Drill, ...] = (
         "work",
         "Queued drivers survive a failover",
         "Sends SIGKILL to the leader while drivers are queued, then frees capacity for them.",
-        steps_drivers.queued_drivers_survive,
+        steps_drivers.queued_drivers_survive_steps,
         (*_QUEUE, "queued_kept", "cores_same", "memory_same", "all_back", "left_behind"),
         allowed={"queued_kept": _QUEUED},
         load=(JOBS,),
@@ -830,14 +844,14 @@ _ALL: tuple[Drill, ...] = (
 DRILLS: Mapping[str, Drill] = {drill.name: drill for drill in _ALL}
 
 
-def bounds(drill: Drill, kind: str, loses_worker: bool = False) -> Bounds:
+def drill_thresholds(drill: Drill, kind: str, loses_worker: bool = False) -> Bounds:
     """Return a drill's thresholds for a daemon implementation, including the defaults."""
     with_worker = drill.bounds_with_worker.get(kind, {}) if loses_worker else {}
     return {**DEFAULTS[kind], **drill.bounds.get(kind, {}), **with_worker}
 
 
-def unknown_tags(requested: Iterable[str], drills: Mapping[str, Drill] = DRILLS) -> str:
+def unknown_tags_error(requested: Iterable[str], drills: Mapping[str, Drill] = DRILLS) -> str:
     """Return an error message that lists unknown and valid tags, or an empty string if all tags are valid."""
-    known = {tag for drill in drills.values() for tag in drill.tags}
+    known = {tag for drill in drills.values() for tag in drill.selection_tags}
     unknown = ", ".join(repr(tag) for tag in sorted(set(requested) - known))
     return f"no drill has the tag {unknown}; valid tags: {', '.join(sorted(known - set(drills)))}, {', '.join(drills)}" if unknown else ""

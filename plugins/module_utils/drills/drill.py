@@ -45,7 +45,7 @@ class Difference:
     also: tuple[str, ...] = ()  # Additional checks for this implementation.
 
 
-def none_lost(_scene: Scene) -> tuple[str, ...]:
+def no_lost_hosts(_scene: Scene) -> tuple[str, ...]:
     """Return no hosts. This is the default for faults that kill no executors."""
     return ()
 
@@ -80,7 +80,7 @@ class Drill:
     #: Whose host the fault makes unreachable: the leader's ("leader") or the target worker's ("worker"). The drill then polls the cluster
     #: from a different host.
     hits: tuple[str, ...] = ()
-    lost: Callable[[Scene], tuple[str, ...]] = none_lost
+    lost: Callable[[Scene], tuple[str, ...]] = no_lost_hosts
     #: Whether the cluster has no leader until the fault is rolled back. If so, recovery times are measured from the rollback.
     outage: bool = False
     #: Whether the fault stays in effect until the drill explicitly rolls it back. If so, recovery time is measured from the rollback.
@@ -98,11 +98,11 @@ class Drill:
     bounds_with_worker: Mapping[str, Bounds] = field(default_factory=dict)
 
     @property
-    def tags(self) -> frozenset[str]:
+    def selection_tags(self) -> frozenset[str]:
         """The tags that select this drill in playbooks/drills/all.yml and `make drills`."""
         return frozenset((self.name, self.group, self.deployment, *(("quick",) if self.quick else ())))
 
-    def of(self, daemons: str) -> Difference:
+    def expectations_for_daemons(self, daemons: str) -> Difference:
         """Return the expected final leader, leader changes and check adjustments for a daemon implementation."""
         if daemons != APACHE:
             return Difference(self.ends, self.changes)

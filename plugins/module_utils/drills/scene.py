@@ -37,16 +37,16 @@ class Scene:
     #: Settings from the drill role: units (master, worker, zookeeper), paths, ports, session_s and drill_dir.
     settings: Mapping[str, Any] = field(default_factory=dict)
 
-    def called(self, host: str) -> str:
+    def spark_address_of_host(self, host: str) -> str:
         """Return the name or address by which Spark lists the host's worker and executors."""
         return str((self.settings.get("called") or self.addresses).get(host, host))
 
     @property
-    def python(self) -> tuple[str, ...]:
+    def python_command(self) -> tuple[str, ...]:
         """The command that starts Python on a host."""
         return tuple(self.settings.get("python", ("python3",)))
 
-    def unit(self, part: str) -> str:
+    def systemd_unit_name(self, part: str) -> str:
         """Return the unit of "master", "worker" or "zookeeper"."""
         return str(self.settings["units"][part])
 
@@ -137,14 +137,14 @@ class Site:
 Step = Fault | Undo | Wait | Pause | Look | Run | Site
 
 
-def plain(step: Step) -> dict[str, Any]:
+def step_to_dict(step: Step) -> dict[str, Any]:
     """Return a step as a dict, with tuples converted to lists."""
-    return {key: _listed(value) for key, value in asdict(step).items()}
+    return {key: _tuples_to_lists(value) for key, value in asdict(step).items()}
 
 
-def _listed(value: Any) -> Any:
+def _tuples_to_lists(value: Any) -> Any:
     if isinstance(value, tuple | list):
-        return [_listed(item) for item in value]
+        return [_tuples_to_lists(item) for item in value]
     if isinstance(value, Mapping):
-        return {key: _listed(item) for key, item in value.items()}
+        return {key: _tuples_to_lists(item) for key, item in value.items()}
     return value

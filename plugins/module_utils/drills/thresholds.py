@@ -45,7 +45,7 @@ class Timeout:
         """Return the threshold for two consecutive waits."""
         return Timeout(*(first + second for first, second in zip(astuple(self), astuple(other), strict=True)))
 
-    def _terms(self) -> tuple[tuple[int, str, str], ...]:
+    def _formula_terms(self) -> tuple[tuple[int, str, str], ...]:
         """Return the count, setting name and display name of each timeout."""
         return (
             (self.sync_timeouts, "zookeeper_sync_s", "sync timeout"),
@@ -57,31 +57,31 @@ class Timeout:
             (self.detections, "detection_s", "max(failover, silence timeout)"),
         )
 
-    def of(self, settings: Mapping[str, Any]) -> float:
+    def to_seconds(self, settings: Mapping[str, Any]) -> float:
         """Return the threshold in seconds, using the timeouts that are configured in the cluster's `settings`."""
         known = {**DEFAULT_SETTINGS, **settings}
-        return round(self.seconds + sum(count * _seconds(known, name) for count, name, _ in self._terms() if count), 3)
+        return round(self.seconds + sum(count * _effective_timeout_s(known, name) for count, name, _ in self._formula_terms() if count), 3)
 
     def __str__(self) -> str:
         """Return the threshold as a formula, such as "session + 2"."""
-        counted = (*((count, word) for count, _, word in self._terms()), (self.seconds, ""))
+        counted = (*((count, word) for count, _, word in self._formula_terms()), (self.seconds, ""))
         return " + ".join(f"{count:g}" if not word else word if count == 1 else f"{count} * {word}" for count, word in counted if count)
 
 
-def _seconds(settings: Mapping[str, Any], name: str) -> float:
+def _effective_timeout_s(settings: Mapping[str, Any], name: str) -> float:
     """Return the effective value of one term of a Timeout."""
     if name == "detection_s":
-        return _detection_s(settings)
+        return _host_loss_detection_s(settings)
     if name == "silence_timeout_s":
         return max(float(settings[name]), MIN_SILENCE_S)
     return float(settings[name])
 
 
-def _detection_s(settings: Mapping[str, Any]) -> float:
+def _host_loss_detection_s(settings: Mapping[str, Any]) -> float:
     """Return when a new leader suspects a lost host. The silence timeout runs during the failover, but the worker timeout starts again."""
-    failover_s = _seconds(settings, "failover_s")
-    silence_s = _seconds(settings, "silence_timeout_s")
-    worker_timeout_s = _seconds(settings, "worker_timeout_s")
+    failover_s = _effective_timeout_s(settings, "failover_s")
+    silence_s = _effective_timeout_s(settings, "silence_timeout_s")
+    worker_timeout_s = _effective_timeout_s(settings, "worker_timeout_s")
     return max(failover_s, silence_s) if silence_s < worker_timeout_s else failover_s + worker_timeout_s
 
 
@@ -89,12 +89,12 @@ def _detection_s(settings: Mapping[str, Any]) -> float:
 Bounds = Mapping[str, float | Timeout | None]
 
 
-def numbers(bounds: Mapping[str, Any]) -> dict[str, float | None]:
+def parse_thresholds(bounds: Mapping[str, Any]) -> dict[str, float | None]:
     """Convert thresholds to floats, or None if disabled. Raise BoundsError for an invalid value."""
-    return {name: _number(name, value) for name, value in bounds.items()}
+    return {name: _parse_threshold(name, value) for name, value in bounds.items()}
 
 
-def _number(name: str, value: Any) -> float | None:
+def _parse_threshold(name: str, value: Any) -> float | None:
     if value is None or (isinstance(value, str) and value.strip().lower() in ("none", "null")):
         return None
     try:
@@ -107,7 +107,7 @@ def _number(name: str, value: Any) -> float | None:
     return number
 
 
-def overrides(known: Iterable[str], variables: Mapping[str, Any]) -> dict[str, float | None]:
+def parse_threshold_overrides(known: Iterable[str], variables: Mapping[str, Any]) -> dict[str, float | None]:
     """Return the overrides from drill_max_* variables, by threshold name.
 
     Raise BoundsError if a value is not a number, or if a variable matches no threshold in `known`.
@@ -119,21 +119,21 @@ def overrides(known: Iterable[str], variables: Mapping[str, Any]) -> dict[str, f
         raise BoundsError(
             f"{PREFIX}{unknown[0]} is {str(wanted[unknown[0]])[:80]!r}, but there is no such threshold; valid names: {listed}"
         )
-    return numbers(wanted)
+    return parse_thresholds(wanted)
 
 
-def effective_bounds(bounds: Bounds, settings: Mapping[str, Any], variables: Mapping[str, Any]) -> dict[str, float | None]:
+def effective_thresholds(bounds: Bounds, settings: Mapping[str, Any], variables: Mapping[str, Any]) -> dict[str, float | None]:
     """Return a drill's thresholds in seconds for a cluster's settings, with overrides applied. Raises BoundsError.
 
     Setting `drill_judge_times: false` disables all thresholds, except those that a drill_max_* variable sets. This is meant for overloaded
     machines, on which any time limit can be exceeded.
     """
-    own = {name: value.of(settings) if isinstance(value, Timeout) else value for name, value in bounds.items()}
+    own = {name: value.to_seconds(settings) if isinstance(value, Timeout) else value for name, value in bounds.items()}
     if as_bool(variables.get(JUDGE_TIMES, True)) is False:
         own = dict.fromkeys(own)
-    return {**own, **overrides(own, variables)}
+    return {**own, **parse_threshold_overrides(own, variables)}
 
 
-def median_bounds(bounds: Mapping[str, float | None]) -> dict[str, float]:
+def median_thresholds(bounds: Mapping[str, float | None]) -> dict[str, float]:
     """Return the median thresholds, keyed by the name of the corresponding per-run check."""
     return {"max_" + name[len(MEDIAN) :]: value for name, value in bounds.items() if name.startswith(MEDIAN) and value is not None}

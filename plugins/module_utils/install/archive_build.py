@@ -52,17 +52,17 @@ class BuildError(Exception):
     """A step of the build failed."""
 
 
-def class_list(text: str) -> str:
+def sanitize_class_list(text: str) -> str:
     """Return the lines of an untrusted class list that root may pass to Java."""
     return "".join(f"{line}\n" for line in text.splitlines() if _CLASS_LINE.fullmatch(line.rstrip()))
 
 
-def first_jar(home: str, conf: str) -> bytes:
+def build_class_path_jar(home: str, conf: str) -> bytes:
     """Return a jar whose manifest lists what precedes jars/* on Spark's class path. Raises OSError.
 
     Spark 4 also lists one of its jars there. Java 21 would reject an archive whose own class path contains a jar twice.
     """
-    urls = [f"{Path(conf).resolve().as_uri()}/", *(Path(path).resolve().as_uri() for path in class_archive.jar_entries(home)[:-1])]
+    urls = [f"{Path(conf).resolve().as_uri()}/", *(Path(path).resolve().as_uri() for path in class_archive.spark_jar_class_path(home)[:-1])]
     wrapped = "\n ".join(re.findall(".{1,70}", f"Class-Path: {' '.join(urls)}"))
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w") as jar:
@@ -70,59 +70,63 @@ def first_jar(home: str, conf: str) -> bytes:
     return content.getvalue()
 
 
-def build(java: str, home: str, conf: str, python: str, user: str = "nobody") -> None:
+def build_class_archive(java: str, home: str, conf: str, python: str, user: str = "nobody") -> None:
     """Build the archive and remove older ones. Running JVMs keep the files that they have opened. Raises BuildError."""
     directory, jar, record = (Path(home, name) for name in (class_archive.DIRECTORY, class_archive.FIRST_JAR, class_archive.RECORD))
     try:
         directory.mkdir(exist_ok=True)
         directory.chmod(0o755)
-        _publish(jar, first_jar(home, conf))
-        archive = class_archive.path_for(java, home, conf)
+        _write_read_only_file(jar, build_class_path_jar(home, conf))
+        archive = class_archive.archive_path(java, home, conf)
         # /tmp may be too small, or may forbid the native libraries that Spark unpacks.
         with tempfile.TemporaryDirectory(dir=directory) as name:
             scratch = Path(name)
             scratch.chmod(0o755)
-            classes = class_list(_train(java, home, python, pwd.getpwnam(user), scratch))
-            _publish(scratch / "classes", classes.encode())
-            _run("java -Xshare:dump", [*_java(java, home, "new.jsa"), "-Xshare:dump", "-XX:SharedClassListFile=classes"], scratch, {})
-            _verify(java, home, scratch / "new.jsa")
+            classes = sanitize_class_list(_run_training_job(java, home, python, pwd.getpwnam(user), scratch))
+            _write_read_only_file(scratch / "classes", classes.encode())
+            _run_build_step(
+                "java -Xshare:dump", [*_java_command(java, home, "new.jsa"), "-Xshare:dump", "-XX:SharedClassListFile=classes"], scratch, {}
+            )
+            _verify_archive(java, home, scratch / "new.jsa")
             with (scratch / "new.jsa").open("rb") as file:
                 os.fchmod(file.fileno(), 0o444)
                 os.fsync(file.fileno())
-            _publish(record, json.dumps({"java": java, "conf": conf}).encode())
+            _write_read_only_file(record, json.dumps({"java": java, "conf": conf}).encode())
             (scratch / "new.jsa").replace(archive)
         atomic_files.sync_directory(directory)
         for path in set(directory.iterdir()) - {archive, jar, record}:
-            untrusted_files.remove(path)
+            untrusted_files.remove_path(path)
     except (OSError, KeyError) as error:
         raise BuildError(str(error)) from error
 
 
-def is_usable(java: str, home: str, conf: str) -> bool:
+def has_usable_archive(java: str, home: str, conf: str) -> bool:
     """Return whether a matching archive exists, and Java accepts it."""
     try:
-        _verify(java, home, class_archive.path_for(java, home, conf).resolve(strict=True))
+        _verify_archive(java, home, class_archive.archive_path(java, home, conf).resolve(strict=True))
     except (OSError, BuildError):
         return False
     return True
 
 
-def _java(java: str, home: str, archive: str | Path) -> list[str]:
-    return [java, "-Xmx1g", f"-XX:SharedArchiveFile={archive}", "-cp", class_archive.class_path(home)]
+def _java_command(java: str, home: str, archive: str | Path) -> list[str]:
+    return [java, "-Xmx1g", f"-XX:SharedArchiveFile={archive}", "-cp", class_archive.archive_class_path(home)]
 
 
-def _verify(java: str, home: str, archive: Path) -> None:
+def _verify_archive(java: str, home: str, archive: Path) -> None:
     """Raise BuildError if Java rejects the archive, because jobs would not report that. Raises OSError."""
-    _run("java -Xshare:on", [*_java(java, home, archive), "-Xshare:on", *class_archive.FLAGS, "-version"], archive.parent, {})
+    _run_build_step(
+        "java -Xshare:on", [*_java_command(java, home, archive), "-Xshare:on", *class_archive.FLAGS, "-version"], archive.parent, {}
+    )
 
 
-def _publish(path: Path, content: bytes) -> None:
+def _write_read_only_file(path: Path, content: bytes) -> None:
     atomic_files.write(path, content, 0o444, durable=True, prepare=lambda temporary: temporary.chmod(0o444))
 
 
-def _train(java: str, home: str, python: str, account: pwd.struct_passwd, scratch: Path) -> str:
+def _run_training_job(java: str, home: str, python: str, account: pwd.struct_passwd, scratch: Path) -> str:
     """Run the training job without the cluster's configuration, and return the list of the classes that it loaded."""
-    work, loaded, credentials = scratch / "work", scratch / "loaded", untrusted_files.credentials(account)
+    work, loaded, credentials = scratch / "work", scratch / "loaded", untrusted_files.subprocess_user_arguments(account)
     work.mkdir(0o700)
     loaded.touch(0o600)
     (work / "training.py").write_text(TRAINING)
@@ -139,12 +143,12 @@ def _train(java: str, home: str, python: str, account: pwd.struct_passwd, scratc
         "PYSPARK_PYTHON": str(work / "python"),
     }
     command = [f"{home}/bin/spark-submit", "--master", "local[2]", *(word for item in _PROPERTIES for word in ("--conf", item))]
-    _run("the training job", [*command, "training.py"], work, environment, **credentials)
+    _run_build_step("the training job", [*command, "training.py"], work, environment, **credentials)
     with loaded.open(errors="replace") as file:
         return file.read(_LIST_LIMIT)
 
 
-def _run(step: str, command: Sequence[str], directory: Path, environment: dict[str, str], **credentials: Any) -> None:
+def _run_build_step(step: str, command: Sequence[str], directory: Path, environment: dict[str, str], **credentials: Any) -> None:
     """Run a command, and kill any processes that it leaves. Raises BuildError, OSError."""
     with tempfile.TemporaryFile() as log:
         process = subprocess.Popen(

@@ -22,13 +22,13 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import HEADER, Record
-from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import of_the_system
+from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_system_directory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import (
     LIMIT,
     UntrustedError,
     open_directory,
-    open_entry,
-    remove,
+    open_without_following_links,
+    remove_path,
     require_trusted_link,
 )
 
@@ -68,7 +68,7 @@ class Outcome:
     diff: list[dict[str, str]] = field(default_factory=list)
 
 
-def wanted_from(entry: Mapping[str, Any]) -> Wanted:
+def parse_entry(entry: Mapping[str, Any]) -> Wanted:
     """Validate and convert one entry of the module's arguments. Raises PlanError if the entry is invalid."""
     path, state = Path(entry["path"]), entry.get("state") or "file"
     secret = entry.get("secret_content") is not None
@@ -99,7 +99,7 @@ def wanted_from(entry: Mapping[str, Any]) -> Wanted:
     )
 
 
-def _ids(wanted: Wanted, check: bool) -> tuple[int, int]:
+def _resolve_uid_and_gid(wanted: Wanted, check: bool) -> tuple[int, int]:
     """Return the uid and gid of a path's owner and group.
 
     In check mode, the account may be missing because the task that creates it changed nothing. The result is then (-1, -1).
@@ -114,7 +114,7 @@ def _ids(wanted: Wanted, check: bool) -> tuple[int, int]:
     return uid, gid
 
 
-def _acl(mode: int, gids: Collection[int]) -> bytes:
+def _build_posix_acl(mode: int, gids: Collection[int]) -> bytes:
     """Return the POSIX ACL that gives more groups the owning group's permissions (linux/posix_acl_xattr.h)."""
     owner, group, others, no_id = mode >> 6 & 7, mode >> 3 & 7, mode & 7, 0xFFFFFFFF
     named = [(0x08, group, gid) for gid in sorted(set(gids))]
@@ -122,34 +122,34 @@ def _acl(mode: int, gids: Collection[int]) -> bytes:
     return struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *entry) for entry in entries)
 
 
-def share(descriptor: int, mode: int, gids: Collection[int], check: bool = False) -> bool:
+def grant_group_access(descriptor: int, mode: int, gids: Collection[int], check: bool = False) -> bool:
     """Give more groups the owning group's access to an open file, and return whether the ACL differed. Raises OSError."""
     with suppress(OSError):
-        if os.getxattr(descriptor, _ACL) == _acl(mode, gids):
+        if os.getxattr(descriptor, _ACL) == _build_posix_acl(mode, gids):
             return False
     if not check:
-        os.setxattr(descriptor, _ACL, _acl(mode, gids))
+        os.setxattr(descriptor, _ACL, _build_posix_acl(mode, gids))
     return True
 
 
-def _attributes(descriptor: int, wanted: Wanted, check: bool) -> bool:
+def _apply_owner_and_mode(descriptor: int, wanted: Wanted, check: bool) -> bool:
     """Correct the owner and the mode of an open file or directory, and return whether either differed."""
-    uid, gid = _ids(wanted, check)
+    uid, gid = _resolve_uid_and_gid(wanted, check)
     now = os.fstat(descriptor)
     wrong_owner = uid >= 0 and (now.st_uid, now.st_gid) != (uid, gid)
     wrong_mode = wanted.mode is not None and stat.S_IMODE(now.st_mode) != wanted.mode
     if not check and (wrong_owner or wrong_mode):
         # fchown and fchmod reject the O_PATH descriptor of a directory.
-        with open_entry(".", os.O_RDONLY, descriptor) if stat.S_ISDIR(now.st_mode) else nullcontext(descriptor) as target:
+        with open_without_following_links(".", os.O_RDONLY, descriptor) if stat.S_ISDIR(now.st_mode) else nullcontext(descriptor) as target:
             if wrong_owner:
                 os.fchown(target, uid, gid)
             if wanted.mode is not None:
                 os.fchmod(target, wanted.mode)  # This must follow fchown, which clears the set-id bits.
-    gids = [_ids(replace(wanted, group=group), check)[1] for group in wanted.readers]
-    return -1 in gids or (bool(gids) and share(descriptor, wanted.mode or 0, gids, check)) or wrong_owner or wrong_mode
+    gids = [_resolve_uid_and_gid(replace(wanted, group=group), check)[1] for group in wanted.readers]
+    return -1 in gids or (bool(gids) and grant_group_access(descriptor, wanted.mode or 0, gids, check)) or wrong_owner or wrong_mode
 
 
-def _refuse_planted_links(wanted: Wanted) -> None:
+def _reject_untrusted_symlinks(wanted: Wanted) -> None:
     """Report an untrusted symlink even if the path needs no change. Raises PlanError."""
     components = [*reversed(wanted.path.parents), *([wanted.path] if wanted.state == "directory" else [])]
     try:
@@ -159,7 +159,7 @@ def _refuse_planted_links(wanted: Wanted) -> None:
         raise PlanError(f"{wanted.path}: {error}") from error
 
 
-def _validate(command: str, candidate: Path, path: Path, secret: bool) -> None:
+def _run_validation_command(command: str, candidate: Path, path: Path, secret: bool) -> None:
     words = [word.replace("%s", str(candidate)) for word in command.split()]
     try:
         done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=30)
@@ -173,7 +173,7 @@ def _validate(command: str, candidate: Path, path: Path, secret: bool) -> None:
         raise PlanError(f"{path} was not written: '{command}' rejected the content: {reason}")
 
 
-def _file(wanted: Wanted, check: bool) -> tuple[bool, str]:
+def _ensure_file(wanted: Wanted, check: bool) -> tuple[bool, str]:
     path, content = wanted.path, (wanted.content or "")
     if path.is_dir() and not path.is_symlink():
         raise PlanError(f"{path} is a directory, but must be a file. Move or remove the directory.")
@@ -181,27 +181,27 @@ def _file(wanted: Wanted, check: bool) -> tuple[bool, str]:
     with open_directory(path.parent) as parent:
         if path.is_file() and not path.is_symlink():
             # O_NONBLOCK prevents a hang if the file has just been replaced with a FIFO.
-            with open_entry(path.name, os.O_RDONLY | os.O_NONBLOCK, parent) as old:
+            with open_without_following_links(path.name, os.O_RDONLY | os.O_NONBLOCK, parent) as old:
                 with open(old, encoding="utf-8", errors="replace", closefd=False) as stream:
                     before = stream.read(len(content) + LIMIT)
                 if before == content:
-                    return _attributes(old, wanted, check), before
+                    return _apply_owner_and_mode(old, wanted, check), before
         if not check:
-            _write(wanted, parent)
+            _write_file_atomically(wanted, parent)
     return True, before
 
 
-def _write(wanted: Wanted, parent: int) -> None:
+def _write_file_atomically(wanted: Wanted, parent: int) -> None:
     """Replace a file in the open directory ``parent`` atomically."""
     path = wanted.path
     candidate = f".{path.name}.{secrets.token_hex(4)}"
-    with open_entry(candidate, os.O_WRONLY | os.O_CREAT | os.O_EXCL, parent) as new:
+    with open_without_following_links(candidate, os.O_WRONLY | os.O_CREAT | os.O_EXCL, parent) as new:
         try:
             with open(new, "w", encoding="utf-8", closefd=False) as stream:
                 stream.write(wanted.content or "")
             if wanted.validate:
-                _validate(wanted.validate, path.with_name(candidate), path, wanted.secret)
-            _attributes(new, wanted, check=False)
+                _run_validation_command(wanted.validate, path.with_name(candidate), path, wanted.secret)
+            _apply_owner_and_mode(new, wanted, check=False)
             os.fsync(new)
             os.replace(candidate, path.name, src_dir_fd=parent, dst_dir_fd=parent)
         finally:
@@ -209,22 +209,22 @@ def _write(wanted: Wanted, parent: int) -> None:
                 os.unlink(candidate, dir_fd=parent)
 
 
-def _directory(wanted: Wanted, check: bool) -> tuple[bool, str]:
+def _ensure_directory(wanted: Wanted, check: bool) -> tuple[bool, str]:
     path = wanted.path
     if path.is_dir():
-        if wanted.keep or of_the_system(path):
+        if wanted.keep or is_system_directory(path):
             return False, "directory\n"
         with open_directory(path) as directory:
-            return _attributes(directory, wanted, check), "directory\n"
+            return _apply_owner_and_mode(directory, wanted, check), "directory\n"
     if path.exists():
         raise PlanError(f"{path} exists but is not a directory. Move or remove it.")
     if not check:
         with open_directory(path, create=True) as directory:
-            _attributes(directory, wanted, check)
+            _apply_owner_and_mode(directory, wanted, check)
     return True, "absent\n"
 
 
-def _link(wanted: Wanted, check: bool) -> tuple[bool, str]:
+def _ensure_symlink(wanted: Wanted, check: bool) -> tuple[bool, str]:
     path = wanted.path
     if path.is_symlink() and str(path.readlink()) == wanted.target:
         return False, ""
@@ -241,19 +241,19 @@ def _link(wanted: Wanted, check: bool) -> tuple[bool, str]:
     return True, before
 
 
-def _absent(wanted: Wanted, check: bool) -> tuple[bool, str]:
+def _ensure_absent(wanted: Wanted, check: bool) -> tuple[bool, str]:
     path = wanted.path
     if not (path.exists() or path.is_symlink()):
         return False, ""
     if not check:
-        remove(path)
+        remove_path(path)
     return True, "present\n"
 
 
-_STATES = {"file": _file, "directory": _directory, "link": _link, "absent": _absent}
+_STATES = {"file": _ensure_file, "directory": _ensure_directory, "link": _ensure_symlink, "absent": _ensure_absent}
 
 
-def _change(wanted: Wanted, check: bool) -> tuple[bool, str]:
+def _apply_path_state(wanted: Wanted, check: bool) -> tuple[bool, str]:
     """Apply one path's state. An OSError gets the full path, because a call with dir_fd reports only one component."""
     try:
         changed, before = _STATES[wanted.state](wanted, check)
@@ -267,10 +267,15 @@ def _change(wanted: Wanted, check: bool) -> tuple[bool, str]:
         raise
 
 
-def _is_foreign(wanted: Wanted, ownership: Record) -> bool:
+def _is_unmanaged_file(wanted: Wanted, ownership: Record) -> bool:
     """Return whether an entry would replace or remove a configuration file that this project did not write."""
     path = wanted.path
-    if wanted.state == "directory" or str(path) in ownership.owned or not ownership.tracks(path) or not os.path.lexists(path):
+    if (
+        wanted.state == "directory"
+        or str(path) in ownership.owned
+        or not ownership.is_in_tracked_directory(path)
+        or not os.path.lexists(path)
+    ):
         return False
     if path.is_symlink() or not path.is_file():
         return not (path.is_symlink() and str(path.readlink()) == wanted.target)
@@ -278,20 +283,22 @@ def _is_foreign(wanted: Wanted, ownership: Record) -> bool:
     return HEADER not in text.lower() and (wanted.state != "file" or text != wanted.content)
 
 
-def _track(wanted: Wanted, ownership: Record) -> None:
+def _record_ownership(wanted: Wanted, ownership: Record) -> None:
     """Record a configuration file as written or as removed."""
     if wanted.state == "absent":
-        ownership.owned -= {path for path in ownership.owned if ownership.tracks(Path(path)) and Path(path).is_relative_to(wanted.path)}
-    elif ownership.tracks(wanted.path):
+        ownership.owned -= {
+            path for path in ownership.owned if ownership.is_in_tracked_directory(Path(path)) and Path(path).is_relative_to(wanted.path)
+        }
+    elif ownership.is_in_tracked_directory(wanted.path):
         ownership.owned.add(str(wanted.path))
 
 
-def _is_private(path: Path) -> bool:
+def _is_private_file(path: Path) -> bool:
     """Return whether a file is hidden from other users, which means that it may contain a secret."""
     return path.is_file() and not path.stat().st_mode & stat.S_IROTH and path.parent.name != "sudoers.d" and path.name != "myid"
 
 
-def apply(plan: Sequence[Wanted], check: bool, ownership: Record | None = None, vacated: Collection[str] = ()) -> Outcome:
+def apply_plan(plan: Sequence[Wanted], check: bool, ownership: Record | None = None, vacated: Collection[str] = ()) -> Outcome:
     """Apply each path's desired state in order. In check mode, only report the changes. Raises PlanError, OSError.
 
     Files that are written to the configuration directories are recorded in ``ownership``. ``vacated`` is used only in check mode. It lists
@@ -304,15 +311,15 @@ def apply(plan: Sequence[Wanted], check: bool, ownership: Record | None = None, 
     for wanted in plan:
         is_vacated = not gone.isdisjoint((wanted.path, *wanted.path.parents))
         if not is_vacated:
-            _refuse_planted_links(wanted)
-        was_private = _is_private(wanted.path)
+            _reject_untrusted_symlinks(wanted)
+        was_private = _is_private_file(wanted.path)
         if is_vacated or (check and wanted.state != "absent" and not wanted.path.parent.is_dir()):
             # This branch is reached only in check mode, in which earlier steps did not create the parent directory or move the old file
             # away. The path cannot be compared with its desired state, so assume that it would be created.
             changed, before = wanted.state != "absent", ""
-        elif not _is_foreign(wanted, ownership):
-            changed, before = _change(wanted, check)
-            _track(wanted, ownership)
+        elif not _is_unmanaged_file(wanted, ownership):
+            changed, before = _apply_path_state(wanted, check)
+            _record_ownership(wanted, ownership)
         elif wanted.state == "absent":
             continue
         else:

@@ -16,7 +16,7 @@ class Plan:
     mounted: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
 
-def plan(newest_first: Sequence[str], wanted: Collection[str], keep: int, in_use: Mapping[str, Sequence[str]]) -> Plan:
+def plan_removal(newest_first: Sequence[str], wanted: Collection[str], keep: int, in_use: Mapping[str, Sequence[str]]) -> Plan:
     """Return which installed versions to remove and which to spare.
 
     ``wanted`` has the configured versions, and ``keep`` is the number of other versions to keep. ``in_use`` maps versions to processes.
@@ -28,7 +28,7 @@ def plan(newest_first: Sequence[str], wanted: Collection[str], keep: int, in_use
     )
 
 
-def explanation(directory: str, who: Sequence[str], variable: str) -> str:
+def version_in_use_warning(directory: str, who: Sequence[str], variable: str) -> str:
     """Return the warning for an obsolete version that is kept because processes still use it."""
     more = f" and {len(who) - 3} more" if len(who) > 3 else ""
     return (

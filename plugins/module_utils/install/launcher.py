@@ -23,27 +23,27 @@ class State:
     has_jobs: bool
 
 
-def query(group: str) -> str:
-    """Return the command whose output `parse` reads."""
+def state_query(group: str) -> str:
+    """Return the command whose output `parse_state` reads."""
     return (
         f"getent group {shlex.quote(group)}; systemctl show --property=ActiveState,UnitFileState {SOCKET_UNIT}; "
         "systemctl list-units --plain --no-legend --full 'spark-launcher@*'"
     )
 
 
-def parse(output: str) -> State:
-    """Return the state that the output of `query` describes."""
+def parse_state(output: str) -> State:
+    """Return the state that the output of `state_query` describes."""
     lines = [line.strip() for line in output.splitlines()]
     members = next((line.split(":")[3].split(",") for line in lines if line.count(":") == 3 and " " not in line), None)
     has_jobs = any(line.startswith("spark-launcher@") for line in lines)
     return State(members, "UnitFileState=enabled" in lines, "ActiveState=active" in lines, has_jobs)
 
 
-def unit_files(state: State, wanted: bool) -> dict[str, bool]:
+def desired_unit_files(state: State, wanted: bool) -> dict[str, bool]:
     """Return whether each unit file must exist. The files of running jobs are left out, because a reload would reset their settings."""
     return dict.fromkeys([SOCKET_UNIT] if state.has_jobs and not wanted else LAUNCHER_UNITS, wanted)
 
 
-def membership(state: State, user: str, group: str, member: bool) -> list[str]:
+def group_membership_command(state: State, user: str, group: str, member: bool) -> list[str]:
     """Return the command that adds the user to the group or removes it, or [] if no change is needed."""
     return [] if (user in (state.members or ())) == member else ["gpasswd", "--add" if member else "--delete", user, group]

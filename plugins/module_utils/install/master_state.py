@@ -38,19 +38,19 @@ class Layout:
     secrets_dir: Path
 
 
-def must_move(source: Layout, target: Layout, to_secure: bool, unit: str) -> bool:
+def needs_state_move(source: Layout, target: Layout, to_secure: bool, unit: str) -> bool:
     """Return whether `source` has the current state. `unit` is the text of the installed unit, or empty."""
     if not to_secure:
         return (source.state_dir / PLACE_FILE).exists()
     # Submitted code can create files in spark_user's directory at any time. They count only if the master last ran as that user.
     return (
-        (f"User={source.user}" in unit.splitlines() if unit else _kept_by_destroy(source, target))
+        (f"User={source.user}" in unit.splitlines() if unit else _has_state_kept_by_destroy(source, target))
         and not (target.state_dir / PLACE_FILE).exists()
         and any((source.state_dir / name).exists() for name in (*DIRECTORIES, PLACE_FILE))
     )
 
 
-def _kept_by_destroy(source: Layout, target: Layout) -> bool:
+def _has_state_kept_by_destroy(source: Layout, target: Layout) -> bool:
     """Return whether `source` has the state of a master whose unit was removed. Only site.yml creates a place file that root owns."""
     place = source.state_dir / PLACE_FILE
     # A mounted directory may hold the current state of other masters, which old state must not replace.
@@ -58,28 +58,28 @@ def _kept_by_destroy(source: Layout, target: Layout) -> bool:
     return not shared and place.is_file() and not place.is_symlink() and place.lstat().st_uid == 0
 
 
-def moved_directories(source: Layout, target: Layout, recovery_directory: str) -> dict[Path, Path]:
+def map_state_directories(source: Layout, target: Layout, recovery_directory: str) -> dict[Path, Path]:
     """Return the new path of each state directory. A recovery directory that the inventory still names stays in place."""
     return {source.state_dir / name: target.state_dir / name for name in DIRECTORIES if source.state_dir / name != Path(recovery_directory)}
 
 
-def rewritten_place(text: str, target: Layout, moved: Mapping[Path, Path]) -> str:
+def rewrite_store_location(text: str, target: Layout, moved: Mapping[Path, Path]) -> str:
     """Return the record of the state store location with the new paths, so that the transfer does not count as a new store."""
     place, paths = json.loads(text), {str(old): str(new) for old, new in moved.items()}
 
-    def new(value: object) -> object:
+    def translate_path(value: object) -> object:
         return paths.get(os.path.normpath(value), value) if isinstance(value, str) and value else value
 
     mode, _, location = place["identity"].partition(" ")
-    properties = {key: new(value) for key, value in place["properties"].items()}
+    properties = {key: translate_path(value) for key, value in place["properties"].items()}
     if ZOOKEEPER_SECRET_KEY in properties:
         properties[ZOOKEEPER_SECRET_KEY] = str(target.secrets_dir / "zookeeper.secret")
-    return json.dumps({"identity": f"{mode} {new(location)}", "properties": properties}, indent=4, sort_keys=True) + "\n"
+    return json.dumps({"identity": f"{mode} {translate_path(location)}", "properties": properties}, indent=4, sort_keys=True) + "\n"
 
 
-def move(source: Layout, target: Layout, recovery_directory: str) -> None:
+def move_state(source: Layout, target: Layout, recovery_directory: str) -> None:
     """Copy the state, and then remove the original. An interrupted call can be repeated. Raises TransferError, OSError."""
-    moved = {old: new for old, new in moved_directories(source, target, recovery_directory).items() if old.exists()}
+    moved = {old: new for old, new in map_state_directories(source, target, recovery_directory).items() if old.exists()}
     for old in moved:
         if old.is_symlink() or old.is_mount():
             raise TransferError(
@@ -87,46 +87,46 @@ def move(source: Layout, target: Layout, recovery_directory: str) -> None:
                 f"{source.state_dir}, and set spark_recovery_directory to that path."
             )
     old_place, new_place = source.state_dir / PLACE_FILE, target.state_dir / PLACE_FILE
-    with _acting_as(source):
-        contents = {new: list(_read_tree(old)) for old, new in moved.items()}
+    with _switch_effective_user(source):
+        contents = {new: list(_list_tree_entries(old)) for old, new in moved.items()}
         place = untrusted_files.read_bytes(old_place).decode(errors="replace") if old_place.exists() else ""
     try:
-        place = place and rewritten_place(place, target, moved_directories(source, target, recovery_directory))
+        place = place and rewrite_store_location(place, target, map_state_directories(source, target, recovery_directory))
     except (ValueError, KeyError, TypeError, AttributeError):
         raise TransferError(f"{old_place} is damaged. Remove the file and run the playbook again.") from None
-    with _acting_as(target):
+    with _switch_effective_user(target):
         for directory in contents:
-            _empty(directory)
+            _ensure_empty_directory(directory)
     for old, new in moved.items():
         for name, mode in contents[new]:
-            _copy(old / name, new / name, mode, source, target)
-    with _acting_as(target):
+            _copy_between_users(old / name, new / name, mode, source, target)
+    with _switch_effective_user(target):
         os.sync()
         if place:
             candidate = new_place.with_suffix(".new")
             candidate.write_text(place, encoding="utf-8")
             candidate.replace(new_place)
             os.sync()
-    with _acting_as(source):
+    with _switch_effective_user(source):
         old_place.unlink(missing_ok=True)
         for old in moved:
             shutil.rmtree(old)
 
 
-def reown(directory: str, source: Layout, target: Layout, check: bool) -> bool:
+def change_file_owners(directory: str, source: Layout, target: Layout, check: bool) -> bool:
     """Give the old user's files in a recovery directory to the new user, and return whether there were any. Raises TransferError."""
     try:
         old_uid = pwd.getpwnam(source.user).pw_uid
     except KeyError:
         return False
     changed = False
-    for _, directories, files, descriptor in _walk(Path(directory)) if Path(directory).is_dir() else ():
+    for _, directories, files, descriptor in _walk_directory(Path(directory)) if Path(directory).is_dir() else ():
         for name in (".", *directories, *files):
             if os.stat(name, dir_fd=descriptor, follow_symlinks=False).st_uid != old_uid:
                 continue
             if check:
                 return True
-            uid, gid = _ids(target)
+            uid, gid = _resolve_uid_and_gid(target)
             try:
                 os.chown(name, uid, gid, dir_fd=descriptor, follow_symlinks=False)
             except PermissionError:
@@ -138,7 +138,7 @@ def reown(directory: str, source: Layout, target: Layout, check: bool) -> bool:
     return changed
 
 
-def _walk(directory: Path) -> Iterator[tuple[str, list[str], list[str], int]]:
+def _walk_directory(directory: Path) -> Iterator[tuple[str, list[str], list[str], int]]:
     with untrusted_files.open_directory(directory) as descriptor:
         yield from os.fwalk(dir_fd=descriptor)
 
@@ -160,7 +160,7 @@ def remove_secure_layout(secure: Layout, opened: Layout, check: bool) -> bool:
     return True
 
 
-def _ids(layout: Layout) -> tuple[int, int]:
+def _resolve_uid_and_gid(layout: Layout) -> tuple[int, int]:
     try:
         return pwd.getpwnam(layout.user).pw_uid, grp.getgrnam(layout.group).gr_gid
     except KeyError:
@@ -168,8 +168,8 @@ def _ids(layout: Layout) -> tuple[int, int]:
 
 
 @contextlib.contextmanager
-def _acting_as(layout: Layout) -> Iterator[None]:
-    uid, gid = _ids(layout)
+def _switch_effective_user(layout: Layout) -> Iterator[None]:
+    uid, gid = _resolve_uid_and_gid(layout)
     own_gid, own_groups = os.getegid(), os.getgroups()
     os.setgroups(os.getgrouplist(layout.user, gid))
     os.setegid(gid)
@@ -182,27 +182,27 @@ def _acting_as(layout: Layout) -> Iterator[None]:
         os.setgroups(own_groups)
 
 
-def _read_tree(root: Path, below: Path = Path()) -> Iterator[tuple[Path, int]]:
+def _list_tree_entries(root: Path, below: Path = Path()) -> Iterator[tuple[Path, int]]:
     """Yield the relative path and the mode of each directory and regular file, parents first."""
     for path in sorted((root / below).iterdir()):
         mode = path.lstat().st_mode
         if stat.S_ISDIR(mode) or stat.S_ISREG(mode):
             yield below / path.name, mode
         if stat.S_ISDIR(mode):
-            yield from _read_tree(root, below / path.name)
+            yield from _list_tree_entries(root, below / path.name)
 
 
-def _empty(root: Path) -> None:
+def _ensure_empty_directory(root: Path) -> None:
     root.mkdir(mode=0o750, exist_ok=True)
     for stale in root.iterdir():
         shutil.rmtree(stale) if stale.is_dir() and not stale.is_symlink() else stale.unlink()
 
 
-def _copy(old: Path, new: Path, mode: int, source: Layout, target: Layout) -> None:
+def _copy_between_users(old: Path, new: Path, mode: int, source: Layout, target: Layout) -> None:
     """Copy one entry, reading as the old user and writing as the new user. Uploaded job files do not fit in memory."""
-    with _acting_as(source):
+    with _switch_effective_user(source):
         content = untrusted_files.open_file(old) if stat.S_ISREG(mode) else None
-    with content or contextlib.nullcontext(), _acting_as(target):
+    with content or contextlib.nullcontext(), _switch_effective_user(target):
         if content is None:
             new.mkdir()
         else:

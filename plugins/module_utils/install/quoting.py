@@ -16,7 +16,7 @@ _PLAIN_WORD = re.compile(r"[\w@%+=:,./*-]+", re.ASCII)
 _PLAIN_ACCOUNT = re.compile(r"[%+]?[a-z_][\w.-]*", re.ASCII)
 
 
-def unit_value(value: Any) -> str:
+def escape_unit_value(value: Any) -> str:
     """Return the value of a setting that systemd does not split, such as WorkingDirectory. Raises ValueError for a multi-line value."""
     text = str(value)
     if CONTROL.search(text) or text.endswith("\\"):
@@ -24,7 +24,7 @@ def unit_value(value: Any) -> str:
     return text.replace("%", "%%")
 
 
-def _word(text: str) -> str:
+def _quote_unit_word(text: str) -> str:
     """Quote and escape text so that systemd reads it as one literal word."""
     if not _PLAIN_WORD.fullmatch(text):
         escaped = text.replace("\\", "\\\\").replace('"', '\\"')
@@ -32,40 +32,40 @@ def _word(text: str) -> str:
     return text.replace("%", "%%")
 
 
-def unit_paths(paths: Iterable[str], prefix: str = "") -> str:
+def quote_unit_paths(paths: Iterable[str], prefix: str = "") -> str:
     """Return a list of paths for a setting such as ReadWritePaths. Raises ValueError for a control character."""
     words = [f"{prefix}{path}" for path in paths]
     for word in words:
-        unit_value(word)  # systemd does not resolve C escapes in these settings.
-    return " ".join(map(_word, words))
+        escape_unit_value(word)  # systemd does not resolve C escapes in these settings.
+    return " ".join(map(_quote_unit_word, words))
 
 
-def mount_unit(path: str) -> str:
+def mount_unit_name(path: str) -> str:
     """Return the name of a mount point's unit, as `systemd-escape --path --suffix=mount` does."""
     escaped = re.sub(rb"^\.|[^\w:./]", lambda match: b"\\x%02x" % match[0][0], path.strip("/").encode())
     return f"{escaped.decode().replace('/', '-')}.mount"
 
 
-def unit_environment(variables: Mapping[str, Any]) -> str:
+def quote_unit_environment(variables: Mapping[str, Any]) -> str:
     """Return the value of Environment."""
-    return " ".join(_word(f"{name}={value}") for name, value in variables.items())
+    return " ".join(_quote_unit_word(f"{name}={value}") for name, value in variables.items())
 
 
-def unit_command(words: Iterable[Any]) -> str:
+def quote_unit_command(words: Iterable[Any]) -> str:
     """Return a command line for a setting such as ExecStart. The program receives each word literally."""
-    return " ".join(_word(str(word).replace("$", "$$")) for word in words)
+    return " ".join(_quote_unit_word(str(word).replace("$", "$$")) for word in words)
 
 
-def unit_script(script: str, **values: Any) -> str:
+def quote_unit_script(script: str, **values: Any) -> str:
     """Return a command line that runs a shell script. Each ``{name}`` in the script is replaced by a quoted word or list of words."""
     quoted = {name: shlex.join(map(str, value if isinstance(value, list | tuple) else [value])) for name, value in values.items()}
     text = script.format_map(quoted)
     if CONTROL.search(text) or re.search(r"['\\]", text):
-        return unit_command(["/bin/sh", "-c", text])
+        return quote_unit_command(["/bin/sh", "-c", text])
     return "/bin/sh -c '" + text.replace("$", "$$").replace("%", "%%") + "'"
 
 
-def sudoers_account(name: Any) -> str:
+def quote_sudoers_account(name: Any) -> str:
     """Return a user or group name for a sudoers rule. Raises ValueError if sudo cannot represent the name."""
     text = str(name)
     if not text or CONTROL.search(text) or re.search(r'["\\]', text):

@@ -1,4 +1,4 @@
-"""Validate and plan the additions to Spark: loggers, jars and configuration files. Only `download` and `verified` do I/O."""
+"""Validate and plan the additions to Spark: loggers, jars and configuration files. Only `download_jar` and `verify_local_jar` do I/O."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ class HostState:
     never_main: tuple[str, ...] = ()  # The directories of the Spark versions that have only been extra versions.
 
 
-def loggers(given: Mapping[str, Any] | None) -> dict[str, str]:
+def parse_loggers(given: Mapping[str, Any] | None) -> dict[str, str]:
     """Return spark_loggers as a mapping from logger name to level. Raises ValueError."""
     found = {}
     for name, value in (given or {}).items():
@@ -89,9 +89,9 @@ def loggers(given: Mapping[str, Any] | None) -> dict[str, str]:
     return found
 
 
-def jars(given: Iterable[Any] | None) -> list[Jar]:
+def parse_extra_jars(given: Iterable[Any] | None) -> list[Jar]:
     """Return the entries of spark_extra_jars. Raises ValueError."""
-    found = [_jar(f"spark_extra_jars, entry {number}", entry) for number, entry in enumerate(given or (), 1)]
+    found = [_parse_jar_entry(f"spark_extra_jars, entry {number}", entry) for number, entry in enumerate(given or (), 1)]
     return list(dict.fromkeys(found))
 
 
@@ -104,7 +104,7 @@ def built_in_jars(variables: Mapping[str, Any]) -> list[Jar]:
     return [Jar(writes_jar.NAME, writes_jar.PATH)] if variables["spark_daemons"] == "apache" else []
 
 
-def _jar(where: str, given: Any) -> Jar:
+def _parse_jar_entry(where: str, given: Any) -> Jar:
     entry = given if isinstance(given, Mapping) else {"src": given}
     _reject_unknown_keys(where, entry, ("src", "url", "checksum", "name", "versions"))
     source = entry.get("src") or entry.get("url")
@@ -125,9 +125,9 @@ def _jar(where: str, given: Any) -> Jar:
     return Jar(name, source, checksum, tuple(map(str, versions if isinstance(versions, list) else [versions])))
 
 
-def jar_paths(wanted: Sequence[Jar], variables: Mapping[str, Any]) -> dict[str, Jar]:
+def jars_by_install_path(wanted: Sequence[Jar], variables: Mapping[str, Any]) -> dict[str, Jar]:
     """Return the jars of this host by their path. Raises ValueError."""
-    main, installed = str(variables["spark_version"]), version_dirs(variables)
+    main, installed = str(variables["spark_version"]), spark_version_dirs(variables)
     known = [main, *map(str, variables["spark_extra_versions"])]
     paths: dict[str, Jar] = {}
     for jar in wanted:
@@ -139,13 +139,13 @@ def jar_paths(wanted: Sequence[Jar], variables: Mapping[str, Any]) -> dict[str, 
     return paths
 
 
-def version_dirs(variables: Mapping[str, Any]) -> dict[str, str]:
+def spark_version_dirs(variables: Mapping[str, Any]) -> dict[str, str]:
     """Return the directory of each Spark version that the host must have."""
     versions = [variables["spark_version"], *(variables["_spark_extra_versions"] if variables["_spark_has_extra_versions"] else ())]
     return {str(version): f"{variables['spark_install_root']}/spark-{version}" for version in versions}
 
 
-def jar_link(path: str) -> str:
+def jar_symlink_path(path: str) -> str:
     """Return the path of the symlink that puts an extra jar on Spark's class path."""
     version_dir, _, name = path.rsplit("/", 2)
     return f"{version_dir}/jars/{name}"
@@ -156,38 +156,38 @@ def is_native_engine(path: str) -> bool:
     return path.endswith(f"/{native_engine.JAR}")
 
 
-def library_path(engine_path: str) -> str:
+def native_library_path(engine_path: str) -> str:
     """Return the path of the unpacked library, given the path of the native engine's jar."""
     return f"{engine_path.removesuffix(native_engine.JAR)}{native_engine.LIBRARY_DIRECTORY}/{native_engine.LIBRARY_NAME}"
 
 
-def library_member(machine: str) -> str:
+def native_library_path_in_jar(machine: str) -> str:
     """Return the name of a host's library in the native engine's jar. `machine` is the output of uname -m."""
     return f"org/apache/comet/linux/{'amd64' if machine == 'x86_64' else machine}/{native_engine.LIBRARY_NAME}"
 
 
-def artifact(path: str) -> str:
+def strip_jar_version(path: str) -> str:
     """Return a jar's path or name without the version, and without the group that a connector's jar has."""
     directory, slash, name = path.rpartition("/")
     return directory + slash + re.sub(r"^[\w.-]+@|(-\d+(\.[^_]*)?)?\.jar$", "", name)
 
 
-def kept_jars(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:
+def select_jars_to_keep(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:
     """Return the installed jars that stay without an entry, because applications of a former spark_version may need them.
 
     `pruned` are the directories of the Spark versions that keep no such jars. The jar for writes is never kept, because it would hide
     sparkd's own copy.
     """
-    replaced = set(map(artifact, wanted))
+    replaced = set(map(strip_jar_version, wanted))
     candidates = [path for path in state.jars if not path.endswith(f"/{writes_jar.NAME}")]
-    return [path for path in candidates if path.rsplit("/", 2)[0] not in pruned and artifact(path) not in replaced]
+    return [path for path in candidates if path.rsplit("/", 2)[0] not in pruned and strip_jar_version(path) not in replaced]
 
 
-def jar_entries(digests: Mapping[str, str], state: HostState, pruned: Collection[str] = ()) -> tuple[list[str], list[dict[str, Any]]]:
+def plan_jar_changes(digests: Mapping[str, str], state: HostState, pruned: Collection[str] = ()) -> tuple[list[str], list[dict[str, Any]]]:
     """Return the paths to upload and the entries for host_files, given each wanted jar's SHA-256 by path. Raises ValueError."""
     wanted = []
     for path, sha256 in digests.items():
-        link = jar_link(path)
+        link = jar_symlink_path(path)
         if link not in state.other_jars:
             wanted.append(path)
         elif state.other_jars[link] != sha256:
@@ -195,15 +195,17 @@ def jar_entries(digests: Mapping[str, str], state: HostState, pruned: Collection
                 f"spark_extra_jars: {link} already exists with different content. If the file was copied there by hand, delete it. "
                 "If it is part of Spark, remove the entry."
             )
-    stale = sorted(state.jars.keys() - {*wanted, *kept_jars(digests, state, pruned)})
-    entries = [{"path": item, "state": "absent"} for path in stale for item in (jar_link(path), path) if item not in state.other_jars]
-    entries += [{"path": library_path(path), "state": "absent"} for path in stale if is_native_engine(path)]
+    stale = sorted(state.jars.keys() - {*wanted, *select_jars_to_keep(digests, state, pruned)})
+    entries = [
+        {"path": item, "state": "absent"} for path in stale for item in (jar_symlink_path(path), path) if item not in state.other_jars
+    ]
+    entries += [{"path": native_library_path(path), "state": "absent"} for path in stale if is_native_engine(path)]
     linked = [path for path in wanted if not is_native_engine(path)]
-    entries += [{"path": jar_link(path), "state": "link", "target": f"../{JAR_DIR}/{path.rsplit('/', 1)[-1]}"} for path in linked]
+    entries += [{"path": jar_symlink_path(path), "state": "link", "target": f"../{JAR_DIR}/{path.rsplit('/', 1)[-1]}"} for path in linked]
     return [path for path in wanted if state.jars.get(path) != digests[path]], entries
 
 
-def download(jar: Jar, cache: Path, bundle: str = "") -> tuple[Path, str]:
+def download_jar(jar: Jar, cache: Path, bundle: str = "") -> tuple[Path, str]:
     """Download a jar into the controller's cache unless it is there, and return its path and SHA-256. Raises ArtifactError.
 
     If `bundle` is set, the jar comes from that offline bundle.
@@ -212,22 +214,22 @@ def download(jar: Jar, cache: Path, bundle: str = "") -> tuple[Path, str]:
         raise artifacts.ArtifactError(f"spark_extra_jars has no checksum for {jar.name}. Add the jar's checksum.")
     path = cache / "jars" / jar.checksum.digest[:32] / jar.name
     with artifacts.cache_lock(path.parent, jar.name):
-        if found := artifacts.sealed(path):
+        if found := artifacts.read_valid_cache_record(path):
             return path, found[0]
         artifacts.fetch_verified([jar.source, *jar.other_urls], jar.checksum, path, bundle=bundle)
-        sha256 = artifacts.digest_of(path)
-        artifacts.seal(path, sha256, {})
+        sha256 = artifacts.file_digest(path)
+        artifacts.write_cache_record(path, sha256, {})
     return path, sha256
 
 
-def verified(jar: Jar, path: Path) -> tuple[Path, str]:
+def verify_local_jar(jar: Jar, path: Path) -> tuple[Path, str]:
     """Verify a jar on the controller if it has a checksum, and return its path and SHA-256. Raises ArtifactError."""
     if jar.checksum:
         artifacts.verify_file(path, jar.checksum, str(path))
-    return path, artifacts.digest_of(path)
+    return path, artifacts.file_digest(path)
 
 
-def conf_files(given: Mapping[str, Any] | None) -> list[ConfFile]:
+def parse_conf_files(given: Mapping[str, Any] | None) -> list[ConfFile]:
     """Return the entries of spark_conf_files. Raises ValueError."""
     found = []
     for name, value in (given or {}).items():
@@ -255,7 +257,10 @@ def _reject_unknown_keys(where: str, entry: Mapping[str, Any], known: Sequence[s
 def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str], install_root: str = "/opt/spark") -> str:
     """Return a read-only shell command whose output `parse_state` reads. `paths` are the wanted jars."""
     conf = shlex.quote(conf_dir)
-    files = [*(f"{shlex.quote(directory)}/{JAR_DIR}/*.jar" for directory in directories), *(shlex.quote(jar_link(path)) for path in paths)]
+    files = [
+        *(f"{shlex.quote(directory)}/{JAR_DIR}/*.jar" for directory in directories),
+        *(shlex.quote(jar_symlink_path(path)) for path in paths),
+    ]
     return (
         "digest() { openssl dgst -sha256 -r 2>/dev/null || sha256sum; }; "  # openssl is several times faster, and S3's jars have 700 MB.
         'echo "machine $(uname -m)"; '
@@ -271,17 +276,17 @@ def parse_state(output: str) -> HostState:
     """Parse the output of `state_query`."""
     lines = [line.partition(" ") for line in output.splitlines()]
 
-    def values(kind: str) -> list[str]:
+    def values_of_kind(kind: str) -> list[str]:
         return [value for first, _, value in lines if first == kind]
 
-    digests = {value[65:]: value[:64] for value in values("jar")}
+    digests = {value[65:]: value[:64] for value in values_of_kind("jar")}
     extra = {path: sha256 for path, sha256 in digests.items() if path.split("/")[-2] == JAR_DIR}
     return HostState(
-        machine="".join(values("machine")),
-        conf_files=tuple(name for name in values("conf") if _FILE_NAME.fullmatch(name) and name not in RESERVED),
-        public_files=tuple(values("public")),
-        archives=tuple(values("archive")),
-        never_main=tuple(values("extra")),
+        machine="".join(values_of_kind("machine")),
+        conf_files=tuple(name for name in values_of_kind("conf") if _FILE_NAME.fullmatch(name) and name not in RESERVED),
+        public_files=tuple(values_of_kind("public")),
+        archives=tuple(values_of_kind("archive")),
+        never_main=tuple(values_of_kind("extra")),
         jars=extra,
         other_jars={path: sha256 for path, sha256 in digests.items() if path not in extra},
     )

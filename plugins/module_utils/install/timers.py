@@ -30,27 +30,27 @@ class State:
     has_recent_backup: bool
 
 
-def query(unit_directory: str, backup_directory: str) -> str:
-    """Return the shell command whose output `parse` reads."""
+def state_query(unit_directory: str, backup_directory: str) -> str:
+    """Return the shell command whose output `parse_state` reads."""
     return (
-        f"for unit in {shlex.join([MASTER.unit, *TIMER_UNITS])}; do "
+        f"for unit in {shlex.join([MASTER.main_unit, *TIMER_UNITS])}; do "
         f"grep -qsiF {shlex.quote(HEADER)} {shlex.quote(unit_directory)}/$unit && echo $unit installed; "
         "echo $unit $(systemctl show --property=ActiveState,UnitFileState $unit); done; "
         f"find -H {shlex.quote(backup_directory)} -name '*.json' -mmin -{MAX_AGE_S // 60} -printf 'backup recent\\n' 2>/dev/null"
     )
 
 
-def parse(output: str) -> State:
-    """Return the state that the output of `query` describes."""
+def parse_state(output: str) -> State:
+    """Return the state that the output of `state_query` describes."""
     lines = [line.split() for line in output.splitlines()]
 
-    def units_with(word: str) -> set[str]:
+    def units_with_status(word: str) -> set[str]:
         return {words[0] for words in lines if word in words[1:]}
 
     return State(
-        installed=units_with("installed").intersection(TIMER_UNITS),
-        enabled=units_with("UnitFileState=enabled"),
-        active=units_with("ActiveState=active") | units_with("ActiveState=activating"),
+        installed=units_with_status("installed").intersection(TIMER_UNITS),
+        enabled=units_with_status("UnitFileState=enabled"),
+        active=units_with_status("ActiveState=active") | units_with_status("ActiveState=activating"),
         has_recent_backup=["backup", "recent"] in lines,
     )
 
@@ -60,14 +60,14 @@ def obsolete_units(state: State, wanted: Collection[Timer]) -> list[str]:
     units = []
     for timer in TIMERS:
         if timer not in wanted:
-            units += [unit for unit in timer.units if unit in state.installed]
+            units += [unit for unit in timer.timer_and_service_units if unit in state.installed]
     return units
 
 
 def start_commands(state: State, wanted: Collection[Timer]) -> list[Command]:
     """Return the commands that enable the timers, and that start them if the master is running."""
     commands = [["enable", timer.unit] for timer in wanted if timer.unit not in state.enabled]
-    if MASTER.unit not in state.active:
+    if MASTER.main_unit not in state.active:
         return commands
     commands += [["start", timer.unit] for timer in wanted if timer.unit not in state.active]
     # A new timer first elapses at midnight. The deployment does not wait for this backup, because the unit retries after a failure.

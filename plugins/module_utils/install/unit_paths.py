@@ -13,10 +13,10 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit_name
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import option_words
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import split_java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import to_property_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
 
 Variables = Mapping[str, Any]
@@ -72,20 +72,20 @@ class Use:
     scratch: bool = False
 
 
-def below(path: str, directories: Iterable[str]) -> bool:
+def is_within_directories(path: str, directories: Iterable[str]) -> bool:
     """Return whether a path is one of the directories or is inside one of them."""
     return any(path == directory or path.startswith(directory.rstrip("/") + "/") for directory in directories)
 
 
-def normal(path: Any) -> str:
+def normalize_path(path: Any) -> str:
     """Return a path without redundant slashes and dots."""
     return re.sub(r"^/+", "/", posixpath.normpath(str(path))) if path else ""
 
 
-def uses(variables: Variables, service: str) -> list[Use]:
+def list_service_paths(variables: Variables, service: str) -> list[Use]:
     """Return the absolute paths of a service of the catalogue, of the latchkeeper, or of a client."""
-    others = {"zookeeper": _zookeeper, "latchkeeper": _latchkeeper}
-    found = others[service](variables) if service in others else _spark(variables, service)
+    others = {"zookeeper": _zookeeper_paths, "latchkeeper": _latchkeeper_paths}
+    found = others[service](variables) if service in others else _spark_service_paths(variables, service)
     return list(dict.fromkeys(use for use in found if use.path.startswith("/")))
 
 
@@ -93,39 +93,39 @@ def recovery_directory(variables: Variables) -> Use | None:
     """Return the directory in which masters store their state, or None in a recovery mode without one."""
     if variables.get("spark_recovery_mode") != "FILESYSTEM":
         return None
-    for name, value in _properties(variables.get("spark_daemon_properties"), re.compile(r"spark\.deploy\.recoveryDirectory")):
-        return Use(f"spark_daemon_properties, {name}", normal(value), write=True, lasting=True)
-    return next(_of(variables, "spark_recovery_directory", write=True, managed=True, lasting=True))
+    for name, value in _matching_properties(variables.get("spark_daemon_properties"), re.compile(r"spark\.deploy\.recoveryDirectory")):
+        return Use(f"spark_daemon_properties, {name}", normalize_path(value), write=True, lasting=True)
+    return next(_paths_from_variables(variables, "spark_recovery_directory", write=True, managed=True, lasting=True))
 
 
 def scratch_directories(variables: Variables) -> list[str]:
     """Return a worker's absolute scratch directories. The last assignment of SPARK_LOCAL_DIRS overrides spark_local_dir."""
-    paths = [use.path for use in _of(variables, "spark_local_dir")]
-    for _, value in _environment(variables, "SPARK_LOCAL_DIRS"):
-        paths = [normal(path.strip()) for path in value.split(",")]
+    paths = [use.path for use in _paths_from_variables(variables, "spark_local_dir")]
+    for _, value in _environment_variable_values(variables, "SPARK_LOCAL_DIRS"):
+        paths = [normalize_path(path.strip()) for path in value.split(",")]
     return [path for path in paths if path.startswith("/")]
 
 
-def sandbox(variables: Variables, service: str) -> dict[str, Any]:
+def unit_sandbox_settings(variables: Variables, service: str) -> dict[str, Any]:
     """Return the settings of a unit that depend on paths.
 
     ``variables["probed"]`` maps each path to its real path and mount point on the host, as found by the preflight checks. A path without
     an entry is assumed to contain no symlinks.
     """
     probed = variables.get("probed") or {}
-    used = uses(variables, service)
+    used = list_service_paths(variables, service)
 
-    def inside(use: Use, directories: Iterable[str]) -> bool:
-        return below(use.path, directories) or below(probed.get(use.path, {}).get("real", ""), directories)
+    def resolves_into_directories(use: Use, directories: Iterable[str]) -> bool:
+        return is_within_directories(use.path, directories) or is_within_directories(probed.get(use.path, {}).get("real", ""), directories)
 
     required = [use.path for use in used if not use.optional and not use.scratch]
     scratch = [PurePosixPath(path) for use in used if use.scratch for path in (use.path, probed.get(use.path, {}).get("real", use.path))]
     # systemd does not resolve symlinks in RequiresMountsFor. If a path leads through a symlink to another file system, add that file
     # system's mount point. The mount point is used instead of the symlink's target, because the target may change with every version.
-    linked = [mount for path in required if not below(path, [mount := probed.get(path, {}).get("mount", "/")])]
+    linked = [mount for path in required if not is_within_directories(path, [mount := probed.get(path, {}).get("mount", "/")])]
     # A worker's unit makes only the system directories read-only, so only paths inside them must be listed as writable.
-    writable = [use.path for use in used if use.write and (service != "worker" or inside(use, SYSTEM))]
-    shares_tmp = any(inside(use, TEMPORARY) for use in used)
+    writable = [use.path for use in used if use.write and (service != "worker" or resolves_into_directories(use, SYSTEM))]
+    shares_tmp = any(resolves_into_directories(use, TEMPORARY) for use in used)
     # The JVMs of Spark have no private /tmp, so that jps and jcmd can find them.
     if any(service == each.name for each in service_definitions.AUXILIARY) or (
         service == "master" and variables.get("spark_daemons") == "apache"
@@ -136,16 +136,16 @@ def sandbox(variables: Variables, service: str) -> dict[str, Any]:
     return {
         "mounts": list(dict.fromkeys([*required, *linked])),
         # WantsMountsFor needs systemd 256, so list every possible mount unit. systemd ignores the units that do not exist.
-        "scratch_units": sorted({mount_unit(str(point)) for path in scratch for point in (path, *path.parents) if point.name}),
+        "scratch_units": sorted({mount_unit_name(str(point)) for path in scratch for point in (path, *path.parents) if point.name}),
         "disk_script": DISK_SCRIPT,
         "writable": list(dict.fromkeys(writable)),
-        "protect_home": "read-only" if any(inside(use, HOMES) for use in used) else "true",
+        "protect_home": "read-only" if any(resolves_into_directories(use, HOMES) for use in used) else "true",
         "private_tmp": "false" if shares_tmp else "true",
-        **(_recovery(variables, probed) if service == "master" else {}),
+        **(_recovery_mount_settings(variables, probed) if service == "master" else {}),
     }
 
 
-def _recovery(variables: Variables, probed: Mapping[str, Any]) -> dict[str, str]:
+def _recovery_mount_settings(variables: Variables, probed: Mapping[str, Any]) -> dict[str, str]:
     """Return the recovery directory, its mount point, and the marker file that the unit must find."""
     use = recovery_directory(variables)
     if use is None:
@@ -159,101 +159,105 @@ def _recovery(variables: Variables, probed: Mapping[str, Any]) -> dict[str, str]
     }
 
 
-def _of(variables: Variables, *names: str, **flags: bool) -> Iterator[Use]:
+def _paths_from_variables(variables: Variables, *names: str, **flags: bool) -> Iterator[Use]:
     for name in names:
         value = variables.get(name)
         for path in value if isinstance(value, list | tuple) else [value]:
-            yield Use(name, normal(path), **flags)
+            yield Use(name, normalize_path(path), **flags)
 
 
-def _installation(variables: Variables, product: str) -> Iterator[Use]:
-    yield from _of(variables, f"{product}_install_root", managed=True, lasting=True, executable=True)
+def _installation_paths(variables: Variables, product: str) -> Iterator[Use]:
+    yield from _paths_from_variables(variables, f"{product}_install_root", managed=True, lasting=True, executable=True)
     # Use the parent directory of the home symlink, because the symlink's target changes with every version.
-    yield Use(f"{product}_home", posixpath.dirname(normal(variables.get(f"{product}_home"))), lasting=True)
+    yield Use(f"{product}_home", posixpath.dirname(normalize_path(variables.get(f"{product}_home"))), lasting=True)
 
 
-def _java(variable: str, home: Any) -> Iterator[Use]:
+def _java_binary_paths(variable: str, home: Any) -> Iterator[Use]:
     if home:
         # List bin/java itself instead of JAVA_HOME, because it may be a symlink to another directory.
-        yield Use(variable, f"{normal(home).rstrip('/')}/bin/java", lasting=True, executable=True)
+        yield Use(variable, f"{normalize_path(home).rstrip('/')}/bin/java", lasting=True, executable=True)
 
 
-def _zookeeper(variables: Variables) -> Iterator[Use]:
-    yield from _of(variables, *service_definitions.ZOOKEEPER.data, write=True, managed=True, lasting=True)
-    yield from _of(variables, "zookeeper_conf_dir", managed=True, lasting=True)
-    yield from _installation(variables, "zookeeper")
-    yield from _java("java_home", variables.get("java_home"))
-    yield from _in_properties(variables, "zookeeper_properties")
-    yield from _in_options("zookeeper_java_opts", variables.get("zookeeper_java_opts"), jvm=True)
+def _zookeeper_paths(variables: Variables) -> Iterator[Use]:
+    yield from _paths_from_variables(variables, *service_definitions.ZOOKEEPER.data, write=True, managed=True, lasting=True)
+    yield from _paths_from_variables(variables, "zookeeper_conf_dir", managed=True, lasting=True)
+    yield from _installation_paths(variables, "zookeeper")
+    yield from _java_binary_paths("java_home", variables.get("java_home"))
+    yield from _paths_from_properties(variables, "zookeeper_properties")
+    yield from _paths_from_java_options("zookeeper_java_opts", variables.get("zookeeper_java_opts"), jvm=True)
 
 
-def _latchkeeper(variables: Variables) -> Iterator[Use]:
-    yield from _of(variables, "spark_conf_dir", managed=True, lasting=True)
-    yield from _of(variables, "cluster_python", "cluster_tools_dir", lasting=True, executable=True)
+def _latchkeeper_paths(variables: Variables) -> Iterator[Use]:
+    yield from _paths_from_variables(variables, "spark_conf_dir", managed=True, lasting=True)
+    yield from _paths_from_variables(variables, "cluster_python", "cluster_tools_dir", lasting=True, executable=True)
 
 
-def _spark(variables: Variables, service: str) -> Iterator[Use]:
+def _spark_service_paths(variables: Variables, service: str) -> Iterator[Use]:
     sparkd = service in ("master", "worker") and variables.get("spark_daemons") == "sparkd"
     has_own_user = service == "master" and bool(as_bool(variables.get("cluster_secure")))
     if has_own_user:
-        yield from _of(variables, "cluster_master_state_dir", write=True, managed=True, lasting=True)
+        yield from _paths_from_variables(variables, "cluster_master_state_dir", write=True, managed=True, lasting=True)
     else:
-        yield from _of(variables, "spark_state_dir", write=service in ("master", "worker"), managed=True, lasting=True)
-        yield from _of(variables, "spark_log_dir", write=True, managed=True)
-        yield from _in_environment(variables, "SPARK_LOG_DIR", write=True)
-    yield from _of(variables, "spark_conf_dir", managed=True, lasting=True)
-    yield from _installation(variables, "spark")
+        yield from _paths_from_variables(variables, "spark_state_dir", write=service in ("master", "worker"), managed=True, lasting=True)
+        yield from _paths_from_variables(variables, "spark_log_dir", write=True, managed=True)
+        yield from _paths_from_environment(variables, "SPARK_LOG_DIR", write=True)
+    yield from _paths_from_variables(variables, "spark_conf_dir", managed=True, lasting=True)
+    yield from _installation_paths(variables, "spark")
     if sparkd:
-        yield from _installation(variables, "sparkd")
-        yield from _of(variables, "cluster_master_secrets_dir" if has_own_user else "sparkd_secrets_dir", managed=True, lasting=True)
-        yield from _of(variables, "sparkd_python", lasting=True, executable=True)
+        yield from _installation_paths(variables, "sparkd")
+        yield from _paths_from_variables(
+            variables, "cluster_master_secrets_dir" if has_own_user else "sparkd_secrets_dir", managed=True, lasting=True
+        )
+        yield from _paths_from_variables(variables, "sparkd_python", lasting=True, executable=True)
     elif service == "master":
-        yield from _of(variables, "cluster_python", "cluster_tools_dir", lasting=True, executable=True)
+        yield from _paths_from_variables(variables, "cluster_python", "cluster_tools_dir", lasting=True, executable=True)
     if not sparkd or service == "worker":
-        yield from _java("java_home", variables.get("java_home"))
-        for source, home in _environment(variables, "JAVA_HOME"):
-            yield from _java(f"{source}, JAVA_HOME", home)
-        yield from _of(variables, "spark_tmp_dir", write=True, managed=True)
-        yield from _of(variables, "spark_hadoop_home", "spark_hadoop_conf_dir")
-        yield from _in_environment(variables, "HADOOP_HOME", "HADOOP_CONF_DIR")
-    yield from _in_properties(variables, "spark_daemon_properties")
-    for source, options in _environment(variables, f"SPARK_{service.upper()}_OPTS"):
-        yield from _in_options(f"{source}, SPARK_{service.upper()}_OPTS", options, jvm=not sparkd)
+        yield from _java_binary_paths("java_home", variables.get("java_home"))
+        for source, home in _environment_variable_values(variables, "JAVA_HOME"):
+            yield from _java_binary_paths(f"{source}, JAVA_HOME", home)
+        yield from _paths_from_variables(variables, "spark_tmp_dir", write=True, managed=True)
+        yield from _paths_from_variables(variables, "spark_hadoop_home", "spark_hadoop_conf_dir")
+        yield from _paths_from_environment(variables, "HADOOP_HOME", "HADOOP_CONF_DIR")
+    yield from _paths_from_properties(variables, "spark_daemon_properties")
+    for source, options in _environment_variable_values(variables, f"SPARK_{service.upper()}_OPTS"):
+        yield from _paths_from_java_options(f"{source}, SPARK_{service.upper()}_OPTS", options, jvm=not sparkd)
     if service == "master" and (recovery := recovery_directory(variables)):
         yield recovery
     is_application = service in service_definitions.SERVICES and service_definitions.SERVICES[service].application
     if service in ("worker", "shuffle") or is_application:
-        yield from _of(variables, "spark_local_dir", write=True, managed=True, scratch=True)
-        yield from _in_environment(variables, "SPARK_LOCAL_DIRS", write=True)
+        yield from _paths_from_variables(variables, "spark_local_dir", write=True, managed=True, scratch=True)
+        yield from _paths_from_environment(variables, "SPARK_LOCAL_DIRS", write=True)
     if service == "worker":
-        yield from _of(variables, "spark_work_dir", write=True, managed=True)
-        yield from _in_environment(variables, "SPARK_WORKER_DIR", write=True)
+        yield from _paths_from_variables(variables, "spark_work_dir", write=True, managed=True)
+        yield from _paths_from_environment(variables, "SPARK_WORKER_DIR", write=True)
     if service == "worker" or is_application:
-        yield from _applications(variables)
+        yield from _application_paths(variables)
     if service in service_definitions.SERVICES:
-        yield from _of(variables, *service_definitions.SERVICES[service].data, write=True, managed=True, lasting=True)
+        yield from _paths_from_variables(variables, *service_definitions.SERVICES[service].data, write=True, managed=True, lasting=True)
     if service == "history":
-        yield Use("spark_history_dir", _local(variables.get("spark_history_dir")), write=True, managed=True)
-        yield from _in_properties(variables, "spark_history_properties")
+        yield Use("spark_history_dir", _to_local_path(variables.get("spark_history_dir")), write=True, managed=True)
+        yield from _paths_from_properties(variables, "spark_history_properties")
 
 
-def _applications(variables: Variables) -> Iterator[Use]:
+def _application_paths(variables: Variables) -> Iterator[Use]:
     """Yield the paths that drivers and executors write to."""
     # These paths are optional, because a worker must keep working during an outage of a file system that only some applications use.
-    yield from _of(variables, "spark_user_home", write=True, managed=True, optional=True)
-    yield Use("spark_history_dir", _local(variables.get("spark_history_dir")), write=True, optional=True)
-    yield from _of(variables, "spark_warehouse_dir", write=True, optional=True)
-    for name, value in _properties(variables.get("spark_defaults"), re.compile(r"(?i)spark\..*(dir|directory|\.ivy|checkpointLocation)")):
+    yield from _paths_from_variables(variables, "spark_user_home", write=True, managed=True, optional=True)
+    yield Use("spark_history_dir", _to_local_path(variables.get("spark_history_dir")), write=True, optional=True)
+    yield from _paths_from_variables(variables, "spark_warehouse_dir", write=True, optional=True)
+    for name, value in _matching_properties(
+        variables.get("spark_defaults"), re.compile(r"(?i)spark\..*(dir|directory|\.ivy|checkpointLocation)")
+    ):
         for path in value.split(","):
-            yield Use(f"spark_defaults, {name}", _local(path.strip()), write=True, optional=True)
+            yield Use(f"spark_defaults, {name}", _to_local_path(path.strip()), write=True, optional=True)
 
 
-def _local(location: Any) -> str:
+def _to_local_path(location: Any) -> str:
     """Return the path of a file: URL. Other values are only normalized."""
-    return normal(re.sub(r"^file:/+", "/", str(location or "")))
+    return normalize_path(re.sub(r"^file:/+", "/", str(location or "")))
 
 
-def _properties(properties: Any, names: re.Pattern[str], prefix: str = "") -> Iterator[tuple[str, str]]:
+def _matching_properties(properties: Any, names: re.Pattern[str], prefix: str = "") -> Iterator[tuple[str, str]]:
     """Yield (name, value) for each property whose dotted name matches `names`.
 
     Only matching values are converted to text, because other values may refer to variables of a role that is not loaded.
@@ -262,50 +266,54 @@ def _properties(properties: Any, names: re.Pattern[str], prefix: str = "") -> It
     for key in properties:
         name, value = f"{prefix}{key}", properties[key]
         if isinstance(value, Mapping):
-            yield from _properties(value, names, f"{name}.")
+            yield from _matching_properties(value, names, f"{name}.")
         elif names.fullmatch(name) and value is not None:
-            yield name, text(value, name)
+            yield name, to_property_text(value, name)
 
 
-def _in_properties(variables: Variables, variable: str) -> Iterator[Use]:
+def _paths_from_properties(variables: Variables, variable: str) -> Iterator[Use]:
     for names in (_WRITTEN, _READ):
-        for name, value in _properties(variables.get(variable), names):
-            yield Use(f"{variable}, {name}", _local(value), write=names is _WRITTEN)
+        for name, value in _matching_properties(variables.get(variable), names):
+            yield Use(f"{variable}, {name}", _to_local_path(value), write=names is _WRITTEN)
 
 
-def _environment(variables: Variables, name: str) -> Iterator[tuple[str, str]]:
+def _environment_variable_values(variables: Variables, name: str) -> Iterator[tuple[str, str]]:
     """Yield (source, value) for each literal value of an environment variable. Values that only a shell can compute are omitted."""
     given = as_dict(variables.get("spark_environment")) or {}
     if given.get(name) is not None:
-        yield "spark_environment", text(given[name], name)
-    for line in shell_assignments.lines_of(variables.get("spark_environment_lines")):
-        yield from (("spark_environment_lines", value) for found, value in shell_assignments.leading(line) if found == name and value)
+        yield "spark_environment", to_property_text(given[name], name)
+    for line in shell_assignments.to_lines(variables.get("spark_environment_lines")):
+        yield from (
+            ("spark_environment_lines", value)
+            for found, value in shell_assignments.find_leading_assignments(line)
+            if found == name and value
+        )
 
 
-def _in_environment(variables: Variables, *names: str, write: bool = False) -> Iterator[Use]:
+def _paths_from_environment(variables: Variables, *names: str, write: bool = False) -> Iterator[Use]:
     for name in names:
-        for source, value in _environment(variables, name):
+        for source, value in _environment_variable_values(variables, name):
             for path in value.split(",") if name.endswith("DIRS") else [value]:
-                yield Use(f"{source}, {name}", normal(path.strip()), write=write)
+                yield Use(f"{source}, {name}", normalize_path(path.strip()), write=write)
 
 
-def _words(options: Any) -> list[str]:
+def _split_java_options(options: Any) -> list[str]:
     try:
-        return option_words(options)
+        return split_java_options(options)
     except ValueError:
         return []  # Preflight reports the unclosed quote.
 
 
-def _in_options(variable: str, options: Any, *, jvm: bool) -> Iterator[Use]:
-    for word in _words(options):
+def _paths_from_java_options(variable: str, options: Any, *, jvm: bool) -> Iterator[Use]:
+    for word in _split_java_options(options):
         name, _, value = word.removeprefix("-D").partition("=")
         if word.startswith("-D") and (_WRITTEN.fullmatch(name) or _READ.fullmatch(name)):
-            yield Use(variable, _local(value), write=bool(_WRITTEN.fullmatch(name)))
-        elif jvm and (match := _LOG_OPTION.fullmatch(word)) and not below(path := match[1] or match[2], ["/dev", "/proc"]):
-            yield Use(variable, posixpath.dirname(normal(path)), write=True, must_exist=True)
+            yield Use(variable, _to_local_path(value), write=bool(_WRITTEN.fullmatch(name)))
+        elif jvm and (match := _LOG_OPTION.fullmatch(word)) and not is_within_directories(path := match[1] or match[2], ["/dev", "/proc"]):
+            yield Use(variable, posixpath.dirname(normalize_path(path)), write=True, must_exist=True)
         elif jvm and (match := _DUMP_OPTION.fullmatch(word)):
-            path = normal(match[1])
+            path = normalize_path(match[1])
             is_file = "ErrorFile" in word or re.search(r"[.%]", posixpath.basename(path))
             yield Use(variable, posixpath.dirname(path) if is_file else path, write=True)
         elif jvm and (match := _AGENT_OPTION.fullmatch(word)):
-            yield from (Use(variable, normal(path)) for path in match.groups() if path)
+            yield from (Use(variable, normalize_path(path)) for path in match.groups() if path)

@@ -25,14 +25,14 @@ class UnpackError(Exception):
     """An archive could not be unpacked."""
 
 
-def error_tail(errors: IO[bytes]) -> str:
+def read_error_output_tail(errors: IO[bytes]) -> str:
     """Return the end of tar's error output, which contains the cause."""
     size = errors.seek(0, 2)
     errors.seek(max(0, size - ERROR_LIMIT))
     return errors.read().decode("utf-8", "replace").strip()
 
 
-def unpack(source: Path, into: Path, strip: int) -> str:
+def unpack_and_hash(source: Path, into: Path, strip: int) -> str:
     """Unpack an archive with the host's tar and return its SHA-256, reading the archive once.
 
     Raises UnpackError with tar's error output.
@@ -60,7 +60,7 @@ def unpack(source: Path, into: Path, strip: int) -> str:
                 while chunk := stream.read(1 << 20):
                     digest.update(chunk)
             if tar.wait():
-                output = error_tail(errors)
+                output = read_error_output_tail(errors)
                 raise UnpackError(f"tar could not unpack {source}: {output or f'exit code {tar.returncode}'}")
     return digest.hexdigest()
 
@@ -85,7 +85,7 @@ def mark_incomplete(dest: Path) -> None:
         os.fsync(marker.fileno())
 
 
-def place(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
+def install_archive(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
     """Unpack the first valid candidate into `dest` and return the module result. Raises UnpackError, OSError."""
     dest, wanted = Path(params["dest"]), params["sha256"].strip().lower()
     if installed_checksum(dest) == wanted:
@@ -94,7 +94,7 @@ def place(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
         if closed and not check_mode:
             dest.chmod(MODE)
         return {"changed": closed, "needed": False}
-    mount_points = mounts.mount_points_in(dest)
+    mount_points = mounts.mount_points_in_directory(dest)
     if mount_points:
         raise UnpackError(f"Replacing the directory would delete the files mounted at {', '.join(mount_points)}. Unmount them first.")
     if check_mode:
@@ -112,7 +112,7 @@ def place(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
             new = scratch / "new"
             new.mkdir(mode=0o755)
             try:
-                actual = unpack(source, new, params["strip_components"])
+                actual = unpack_and_hash(source, new, params["strip_components"])
             except UnpackError as error:
                 problems.append(str(error))
                 continue

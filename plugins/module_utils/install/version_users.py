@@ -14,7 +14,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import detect_daemon_implementation
 
 _APPLICATION = re.compile(rb"\0--app-id\0([\w.-]+)\0")
 
@@ -39,14 +39,14 @@ class User:
         return f"{self.program} of {self.user} (pid {self.pid})"
 
 
-def versions_in(texts: Sequence[bytes], roots: Sequence[str], prefix: str) -> list[str]:
+def find_version_directories(texts: Sequence[bytes], roots: Sequence[str], prefix: str) -> list[str]:
     """Return the distinct directories ROOT/PREFIX<number>... that occur in a process's arguments or environment."""
     places = b"|".join(re.escape(os.fsencode(root)) for root in dict.fromkeys(roots))
     pattern = re.compile(rb"(?<![\w./-])(?:" + places + rb")/(" + re.escape(os.fsencode(prefix)) + rb"[0-9][^/\0:;,'\" ]*)")
     return list(dict.fromkeys(os.fsdecode(name) for text in texts for name in pattern.findall(text)))
 
 
-def is_linked(arguments: bytes, environment: bytes, link: str) -> bool:
+def uses_version_symlink(arguments: bytes, environment: bytes, link: str) -> bool:
     """Return whether a JVM's class path or a Python program's search path uses `link`, the symlink to the active version.
 
     A match in SPARK_HOME alone does not count, because every login shell sets SPARK_HOME to that symlink.
@@ -55,7 +55,7 @@ def is_linked(arguments: bytes, environment: bytes, link: str) -> bool:
     return os.fsencode(f"{link}/jars/") in arguments or (program.startswith("python") and os.fsencode(f"{link}/python") in environment)
 
 
-def users(root: str, prefix: str, link: str = "", proc: Path = Path("/proc")) -> list[dict[str, object]]:
+def find_processes_using_versions(root: str, prefix: str, link: str = "", proc: Path = Path("/proc")) -> list[dict[str, object]]:
     """Return the processes that use a version ROOT/PREFIX<number>..., as dictionaries of User's fields.
 
     Only root can inspect other users' processes. ``link`` is the optional path of the symlink to the active version. A process that reads
@@ -63,21 +63,21 @@ def users(root: str, prefix: str, link: str = "", proc: Path = Path("/proc")) ->
     """
     roots = (root.rstrip("/"), os.path.realpath(root))
     found = []
-    for pid, arguments, environment in _processes(proc):
-        versions = versions_in((arguments, environment), roots, prefix)
+    for pid, arguments, environment in _read_processes(proc):
+        versions = find_version_directories((arguments, environment), roots, prefix)
         # PYTHONPATH may contain both a real version directory and the symlink `link`. spark-submit puts the real directory first, so
         # Python never imports through the symlink. If a real directory was found, search only the arguments for the symlink.
-        linked = bool(link) and is_linked(arguments, b"" if versions else environment, link)
+        linked = bool(link) and uses_version_symlink(arguments, b"" if versions else environment, link)
         if linked:
             versions = [Path(os.path.realpath(link)).name]
-        who = (pid, _program(proc / str(pid), arguments), _owner(proc / str(pid)), _application(arguments), linked)
+        who = (pid, _program_name(proc / str(pid), arguments), _process_owner(proc / str(pid)), _parse_application_id(arguments), linked)
         found += [asdict(User(version, *who)) for version in versions]
     return found
 
 
-def _processes(proc: Path) -> Iterator[tuple[int, bytes, bytes]]:
+def _read_processes(proc: Path) -> Iterator[tuple[int, bytes, bytes]]:
     """Yield the pid, arguments and environment of every process except this one and kernel threads."""
-    for process in procfs.processes(proc):
+    for process in procfs.process_directories(proc):
         if int(process.name) == os.getpid():
             continue
         try:
@@ -89,20 +89,20 @@ def _processes(proc: Path) -> Iterator[tuple[int, bytes, bytes]]:
             yield found
 
 
-def _application(arguments: bytes) -> str:
+def _parse_application_id(arguments: bytes) -> str:
     found = _APPLICATION.search(arguments)
     return os.fsdecode(found[1]) if found else ""
 
 
-def _program(process: Path, arguments: bytes) -> str:
+def _program_name(process: Path, arguments: bytes) -> str:
     """Return the main class for a Spark JVM, "sparkd" for a sparkd daemon, and otherwise the program's name."""
-    if daemon_kind(arguments.split(b"\0")) == "sparkd":
+    if detect_daemon_implementation(arguments.split(b"\0")) == "sparkd":
         return "sparkd"
     classes = [word for word in arguments.split(b"\0") if word.startswith(b"org.apache.spark.")]
     return os.fsdecode(classes[0]).rpartition(".")[2] if classes else Path(os.fsdecode(arguments.split(b"\0")[0])).name or process.name
 
 
-def _owner(process: Path) -> str:
+def _process_owner(process: Path) -> str:
     try:
         uid = process.stat().st_uid
     except OSError:

@@ -66,17 +66,17 @@ class LockClient:
     def acquire(self, force: bool = False) -> Outcome:
         """Try once to lock all reachable hosts. With ``force``, take the lock from the runs that hold it when the attempt starts."""
         states = {}
-        for host, state in self._run({host: commands.read(path) for host, path in self._paths.items()}):
+        for host, state in self._run_commands_on_hosts({host: commands.build_read_command(path) for host, path in self._paths.items()}):
             if state.record and self._relate(state.record.holder) is Relation.ANCESTOR:
                 return Inherited()
             states[host] = state
-        blockers = [Blocked(holder, state) for state in states.values() if (holder := rules.blocker(state, self._relate))]
+        blockers = [Blocked(holder, state) for state in states.values() if (holder := rules.find_blocking_holder(state, self._relate))]
         if blockers and not force:
-            return max(blockers, key=lambda blocked: rules.remaining_s(blocked.state))
+            return max(blockers, key=lambda blocked: rules.time_until_expiry_s(blocked.state))
 
         self.holder = replace(self.holder, since=max((state.now for state in states.values()), default=0))
         for host in rules.acquisition_order(states):
-            if blocked := self._claim(host, states[host], [blocked.holder.token for blocked in blockers]):
+            if blocked := self._lock_host(host, states[host], [blocked.holder.token for blocked in blockers]):
                 self.release()
                 return blocked
         return Acquired(blockers[0].holder if blockers else None) if self.held else Unavailable()
@@ -87,46 +87,54 @@ class LockClient:
         Return whether at least one host confirmed that this run holds the lock. Raises LockLostError.
         """
         states = {}
-        for host, state in self._run({host: commands.write(path, self.holder) for host, path in self._paths.items()}):
+        for host, state in self._run_commands_on_hosts(
+            {host: commands.build_write_command(path, self.holder) for host, path in self._paths.items()}
+        ):
             states[host] = state
             # Stop as soon as the responses show that the lock is lost, instead of waiting for an unreachable host to time out.
-            if rules.loss(self.holder.token, self.held, states, complete=False):
+            if rules.describe_lock_loss(self.holder.token, self.held, states, complete=False):
                 break
-        if reason := rules.loss(self.holder.token, self.held, states, complete=True):
+        if reason := rules.describe_lock_loss(self.holder.token, self.held, states, complete=True):
             raise LockLostError(reason)
-        if all(state.token != self.holder.token for state in states.values()):
+        if all(state.holder_token != self.holder.token for state in states.values()):
             return False
         for host, state in states.items():
-            self._claim(host, state, [])
+            self._lock_host(host, state, [])
         return True
 
     def release(self) -> None:
         """Remove this run's lock files. The lock file on an unreachable host remains and expires later."""
-        list(self._run({host: commands.remove(self._paths[host], self.holder) for host in sorted(self._written)}))
+        list(
+            self._run_commands_on_hosts(
+                {host: commands.build_remove_command(self._paths[host], self.holder) for host in sorted(self._written)}
+            )
+        )
         self._written &= set(self.errors)
         self.held.clear()
 
-    def _claim(self, host: str, state: HostState, overridden: list[str]) -> Blocked | None:
+    def _lock_host(self, host: str, state: HostState, overridden: list[str]) -> Blocked | None:
         """Lock one host by compare-and-swap. Return `Blocked` if another run holds the lock there, and None on success or a host error."""
         attempts = 0
-        while state.token != self.holder.token:
+        while state.holder_token != self.holder.token:
             attempts += 1
-            if holder := rules.blocker(state, self._relate, overridden):
+            if holder := rules.find_blocking_holder(state, self._relate, overridden):
                 return Blocked(holder, state)
             if attempts > MAX_WRITES:
                 self.errors[host] = f"{self._paths[host]} does not contain this run's lock after several writes"
                 return None
             self._written.add(host)
-            responses = dict(self._run({host: commands.write(self._paths[host], self.holder, state.version)}))
+            responses = dict(
+                self._run_commands_on_hosts({host: commands.build_write_command(self._paths[host], self.holder, state.version)})
+            )
             if host not in responses:
                 return None
             state = responses[host]
         self.held.add(host)
         return None
 
-    def _run(self, by_host: Mapping[str, str]) -> Iterator[tuple[str, HostState]]:
+    def _run_commands_on_hosts(self, by_host: Mapping[str, str]) -> Iterator[tuple[str, HostState]]:
         for host, output in self._transport(by_host):
-            if state := commands.parse(output):
+            if state := commands.parse_host_state(output):
                 self.errors.pop(host, None)
                 yield host, state
             else:

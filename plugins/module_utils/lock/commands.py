@@ -32,37 +32,37 @@ _REPORT = f"""load; printf '\\n{_MARKER} id%s %s %s %s %s %s\\n' \
 """
 
 
-def read(path: str) -> str:
+def build_read_command(path: str) -> str:
     """Return the command that reports the host's state."""
-    return _command(_REPORT, path)
+    return _build_shell_command(_REPORT, path)
 
 
-def write(path: str, holder: Holder, version: str = "") -> str:
+def build_write_command(path: str, holder: Holder, version: str = "") -> str:
     """Return the command that writes the holder's record to the lock file.
 
     The command writes only if this holder already owns the file, or if the file is unchanged since it was read (its checksum is `version`).
     """
-    return _command(_EXCLUSIVE + _WRITE + _REPORT, path, holder.token, version, json.dumps(asdict(holder)))
+    return _build_shell_command(_EXCLUSIVE + _WRITE + _REPORT, path, holder.token, version, json.dumps(asdict(holder)))
 
 
-def remove(path: str, holder: Holder) -> str:
+def build_remove_command(path: str, holder: Holder) -> str:
     """Return the command that removes the file if it has the holder's token."""
-    return _command(_EXCLUSIVE + _REMOVE + _REPORT, path, holder.token)
+    return _build_shell_command(_EXCLUSIVE + _REMOVE + _REPORT, path, holder.token)
 
 
-def parse(output: str) -> HostState | None:
+def parse_host_state(output: str) -> HostState | None:
     """Return the state that a command reported, or None if the output contains no report."""
     for line in output.splitlines():
         try:
             marker, machine_id, boot_id, uptime, now, version, *content = line.strip().split(" ", 6)
             if marker == _MARKER:
-                return HostState(machine_id, boot_id, float(uptime), int(now), version, _record("".join(content)))
+                return HostState(machine_id, boot_id, float(uptime), int(now), version, _parse_lock_record("".join(content)))
         except ValueError:
             continue  # Login scripts may print anything.
     return None
 
 
-def _record(content: str) -> Record | None:
+def _parse_lock_record(content: str) -> Record | None:
     try:
         _token, boot_id, uptime, text = content.split(" ", 3)
         values = json.loads(text)
@@ -73,5 +73,5 @@ def _record(content: str) -> Record | None:
         return None
 
 
-def _command(script: str, *arguments: str) -> str:
+def _build_shell_command(script: str, *arguments: str) -> str:
     return shlex.join(["sh", "-c", _START + script, _MARKER, *arguments])

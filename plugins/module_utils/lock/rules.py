@@ -49,7 +49,7 @@ class HostState:
     record: Record | None
 
     @property
-    def token(self) -> str | None:
+    def holder_token(self) -> str | None:
         """Return the token of the run that the lock file names."""
         return self.record.holder.token if self.record else None
 
@@ -71,12 +71,12 @@ def renewal_interval_s(expiry_s: int) -> float:
     return expiry_s / RENEWALS_PER_EXPIRY
 
 
-def is_fresh(confirmed_ago_s: float, expiry_s: int) -> bool:
+def is_recently_renewed(confirmed_ago_s: float, expiry_s: int) -> bool:
     """Return whether the lock was renewed recently enough to safely begin a service restart."""
     return confirmed_ago_s < expiry_s * 2 / 3
 
 
-def remaining_s(state: HostState) -> float:
+def time_until_expiry_s(state: HostState) -> float:
     """Return the time until the host's record expires, measured by the host's uptime.
 
     After a reboot of the host, the expiry period counts from the boot. The holder could not renew the lock while the host was down.
@@ -87,12 +87,12 @@ def remaining_s(state: HostState) -> float:
     return max(0, renewed + state.record.holder.expiry_s - state.uptime_s)
 
 
-def blocker(state: HostState, relate: Relate, overridden: Collection[str | None] = ()) -> Holder | None:
+def find_blocking_holder(state: HostState, relate: Relate, overridden: Collection[str | None] = ()) -> Holder | None:
     """Return the run that holds the lock on this host, or None if the lock can be taken.
 
     The lock can be taken if it is free or expired, if the holder's process has ended, or if the holder's token is in ``overridden``.
     """
-    if state.record is None or state.token in overridden or remaining_s(state) == 0:
+    if state.record is None or state.holder_token in overridden or time_until_expiry_s(state) == 0:
         return None
     return None if relate(state.record.holder) is Relation.ENDED else state.record.holder
 
@@ -106,15 +106,15 @@ def acquisition_order(states: Mapping[str, HostState]) -> list[str]:
     return sorted(states, key=lambda host: (states[host].machine_id, host))
 
 
-def loss(token: str, held: Collection[str], states: Mapping[str, HostState], complete: bool) -> str | None:
+def describe_lock_loss(token: str, held: Collection[str], states: Mapping[str, HostState], complete: bool) -> str | None:
     """Return why the run has lost the lock, or None if the responses to a renewal show no loss.
 
     ``held`` are the hosts that the run has locked before. ``complete`` is true when no more responses will arrive.
     """
     responses = {host: state for host, state in states.items() if host in held}
     for host, state in responses.items():
-        if state.record and state.token != token:
-            return f"it is now held by {describe(state.record.holder, state.now)}, according to {host}"
+        if state.record and state.holder_token != token:
+            return f"it is now held by {describe_holder(state.record.holder, state.now)}, according to {host}"
     # A single missing lock file does not mean that the lock is lost, because that host may have been reinstalled. If the file is missing
     # on all hosts, another run may have taken and released the lock since the last renewal.
     if complete and responses and all(state.record is None for state in responses.values()):
@@ -122,7 +122,7 @@ def loss(token: str, held: Collection[str], states: Mapping[str, HostState], com
     return None
 
 
-def describe(holder: Holder, now: int) -> str:
+def describe_holder(holder: Holder, now: int) -> str:
     """Return who holds the lock and since when."""
     minutes, seconds = divmod(max(0, now - holder.since), 60)
     since = datetime.fromtimestamp(holder.since, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
@@ -130,13 +130,13 @@ def describe(holder: Holder, now: int) -> str:
     return f"{holder.user} on {holder.controller} ({holder.playbook}, pid {holder.pid}) since {since} ({age} ago)"
 
 
-def rejection(holder: Holder, state: HostState, wait_s: int) -> str:
+def lock_held_error(holder: Holder, state: HostState, wait_s: int) -> str:
     """Return the error for a run that found the lock held."""
     advice = (
         f"This run waited for lock_wait_s={wait_s} seconds; raise it to wait longer." if wait_s else "To wait, add -e lock_wait_s=1800."
     )
     return (
-        f"The cluster is locked by {describe(holder, state.now)}. {advice} "
-        f"If that run has crashed, the lock expires in {remaining_s(state):.0f} s. "
+        f"The cluster is locked by {describe_holder(holder, state.now)}. {advice} "
+        f"If that run has crashed, the lock expires in {time_until_expiry_s(state):.0f} s. "
         "To stop that run and take the lock, add -e lock_break=true."
     )

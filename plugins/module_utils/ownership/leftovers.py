@@ -15,10 +15,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host
 EXIT_TIMEOUT_S = 10.0
 
 
-def problem(host: Host, units: Collection[str], paths: Collection[str] = ()) -> str:
+def wait_for_processes_to_exit(host: Host, units: Collection[str], paths: Collection[str] = ()) -> str:
     """Wait until the units have no processes and no process uses the paths. Return an error message after the timeout, or else ""."""
     deadline = time.monotonic() + EXIT_TIMEOUT_S
-    while found := _of_units(host, units) + [f"{process} still uses {path}" for path, process in host.processes_using(paths, ()).items()]:
+    while found := _describe_unit_processes(host, units) + [
+        f"{process} still uses {path}" for path, process in host.find_processes_using_paths(paths, ()).items()
+    ]:
         if time.monotonic() >= deadline:
             return (
                 f"Processes remain after the service was stopped: {'; '.join(found[:8])}. No data was moved or deleted. "
@@ -28,12 +30,14 @@ def problem(host: Host, units: Collection[str], paths: Collection[str] = ()) -> 
     return ""
 
 
-def _of_units(host: Host, units: Collection[str]) -> list[str]:
+def _describe_unit_processes(host: Host, units: Collection[str]) -> list[str]:
     """Describe the processes of systemd units. A container's unit of the same name does not count, because it is nested more deeply."""
-    root = procfs.root_cgroup(host.at("/proc"))
+    root = procfs.root_cgroup(host.path_under_root("/proc"))
     found = []
-    for process in procfs.processes(host.at("/proc")) if units else ():
-        unit = next((part for part in procfs.cgroup(process).removeprefix(root).split("/") if part and not part.endswith(".slice")), "")
-        if unit in units and b"\nState:\tZ" not in procfs.read(process / "status"):
-            found.append(f"{procfs.name(process)} (pid {process.name}) of {unit}")
+    for process in procfs.process_directories(host.path_under_root("/proc")) if units else ():
+        unit = next(
+            (part for part in procfs.process_cgroup(process).removeprefix(root).split("/") if part and not part.endswith(".slice")), ""
+        )
+        if unit in units and b"\nState:\tZ" not in procfs.read_proc_file(process / "status"):
+            found.append(f"{procfs.process_name(process)} (pid {process.name}) of {unit}")
     return found

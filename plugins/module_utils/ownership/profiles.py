@@ -24,7 +24,7 @@ class Review:
     text: str
 
 
-def review(text: str, home: str, conflicts: Callable[[str, str], bool]) -> Review:
+def rewrite_conflicting_settings(text: str, home: str, conflicts: Callable[[str, str], bool]) -> Review:
     """Evaluate each assignment, and each entry of PATH, with ``conflicts(name, value)``.
 
     A conflicting variable is renamed instead of deleted, so that the surrounding shell syntax stays valid.
@@ -32,22 +32,22 @@ def review(text: str, home: str, conflicts: Callable[[str, str], bool]) -> Revie
     known = {"HOME": home}
     settings: list[str] = []
 
-    def expand(value: str) -> str:
+    def expand_variables(value: str) -> str:
         plain = re.sub(r"^~(?=/)", lambda _: home, re.sub(r"""["']""", "", value))
         return _REFERENCE.sub(lambda match: known.get(match[1] or match[2], match[0]), plain)
 
-    def rewrite(match: re.Match[str]) -> str:
+    def rewrite_assignment(match: re.Match[str]) -> str:
         name, value = match["name"], match["value"]
         if name == "PATH":
-            entries = [entry for entry in re.split(r"""[:"']""", value) if entry and conflicts(name, expand(entry))]
+            entries = [entry for entry in re.split(r"""[:"']""", value) if entry and conflicts(name, expand_variables(entry))]
             for entry in entries:
-                settings.append(f"PATH entry {expand(entry)}")
+                settings.append(f"PATH entry {expand_variables(entry)}")
                 escaped = re.escape(entry)
                 value = re.sub(rf"""(?<![^:"']){escaped}:|:{escaped}(?![^:"'])""", "", value)
             return f"PATH={value}"
         if not name:
             return match[0]
-        expanded = expand(value)
+        expanded = expand_variables(value)
         if conflicts(name, expanded):
             settings.append(f"{name}={expanded}")
             known[name] = expanded
@@ -55,5 +55,5 @@ def review(text: str, home: str, conflicts: Callable[[str, str], bool]) -> Revie
         known[name] = expanded
         return match[0]
 
-    rewritten = "".join(_TOKEN.sub(rewrite, line) for line in text.splitlines(keepends=True))
+    rewritten = "".join(_TOKEN.sub(rewrite_assignment, line) for line in text.splitlines(keepends=True))
     return Review(settings, rewritten)

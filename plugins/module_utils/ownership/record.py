@@ -29,7 +29,7 @@ class Record:
     preserved: set[str] = field(default_factory=set)
     tracked: set[str] = field(default_factory=set)
 
-    def tracks(self, path: Path) -> bool:
+    def is_in_tracked_directory(self, path: Path) -> bool:
         """Return whether a path is in a directory in which ownership is recorded per file."""
         return any(str(parent) in self.tracked for parent in path.parents)
 
@@ -43,7 +43,7 @@ def load(file: Path) -> Record:
         return Record()
 
 
-def text_of(record: Record) -> str:
+def to_json(record: Record) -> str:
     """Return the record as JSON."""
     return json.dumps({name: sorted(values) for name, values in vars(record).items()}, indent=1) + "\n"
 
@@ -51,4 +51,4 @@ def text_of(record: Record) -> str:
 def save(record: Record, file: Path) -> None:
     """Replace the stored record atomically. Raises OSError."""
     file.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
-    atomic_files.write(file, text_of(record).encode(), durable=True)
+    atomic_files.write(file, to_json(record).encode(), durable=True)

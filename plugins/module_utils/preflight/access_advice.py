@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import host_key_removal_command
 
 UNREACHABLE_FIX = "start the host, correct ansible_host and ansible_port, remove the host from the inventory, or exclude it with --limit."
 # ssh lists the accepted methods in parentheses. Other programs report "Permission denied" without them.
@@ -14,10 +14,10 @@ _MISSING_PASSWORD = ("missing sudo password", "a password is required", "interac
 _NO_SUDO = ("sudo: not found", "sudo: command not found", "not in the sudoers", "may not run sudo", "not allowed to", "can't do that")
 
 
-def fix_for(error: str) -> str:
+def suggest_login_fix(error: str) -> str:
     """Return the fix for an error of ssh or sudo, or "" if the error has another cause."""
     lowered = error.lower()
-    command = forget_host_key(error)
+    command = host_key_removal_command(error)
     if command:
         return f"if the host was reinstalled, run: {command}   Then ssh to it once and compare the fingerprint with the one on its console."
     if "host key verification failed" in lowered:
@@ -47,7 +47,7 @@ def describe_lock_failure(errors: Mapping[str, str]) -> str:
     """Return the error message for a run that could lock no host. `errors` has each lock host's error."""
     hosts_by_fix: dict[str, list[str]] = {}
     for host, error in sorted(errors.items()):
-        hosts_by_fix.setdefault(fix_for(error), []).append(host)
+        hosts_by_fix.setdefault(suggest_login_fix(error), []).append(host)
     lines = ["Could not store the cluster lock on any master or ZooKeeper host."]
     for fix, hosts in hosts_by_fix.items():
         lines += [f"  {host}: {errors[host]}" for host in hosts]

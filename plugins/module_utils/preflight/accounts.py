@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import account_ids
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import (
     REPAIR,
@@ -37,16 +37,16 @@ class HostAccount:
     shared_directories: Sequence[str]
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_inventory(inventory: Inventory) -> Iterator[Problem]:
     """Yield the configured ids that no account can have."""
     for account in account_ids.ALL:
-        for value, hosts in inventory.by_value(account.variable, inventory.spark_hosts()):
+        for value, hosts in inventory.group_hosts_by_value(account.variable, inventory.spark_hosts()):
             number = as_int(value) or 0
             if not 0 <= number <= MAX_ID or number in RESERVED_IDS:
                 yield Problem(hosts, account.variable, str(number), "This is not a valid id.", "use an id from 100 to 999.")
 
 
-def request(inventory: Inventory, host: str) -> dict[str, WantedAccount]:
+def required_accounts(inventory: Inventory, host: str) -> dict[str, WantedAccount]:
     """Return the accounts that a host needs, by the variable that sets each id."""
     if host not in inventory.spark_hosts():
         return {}
@@ -61,42 +61,42 @@ def request(inventory: Inventory, host: str) -> dict[str, WantedAccount]:
 def shared_directories(inventory: Inventory, host: str) -> list[str]:
     """Return the configured directories that spark_user uses on this host together with other hosts."""
     get = inventory.values[host].get
-    runs_applications = any(host in inventory.members(group) for group in ("spark_workers", "spark_connect", "spark_clients"))
+    runs_applications = any(host in inventory.hosts_in_group(group) for group in ("spark_workers", "spark_connect", "spark_clients"))
     # The masters of a secure cluster have their own account.
     stores_records = get("spark_recovery_mode") == "FILESYSTEM" and not as_bool(get("cluster_secure"))
     is_used = {
         "spark_warehouse_dir": runs_applications,
-        "spark_history_dir": runs_applications or host in inventory.members("spark_history"),
-        "spark_recovery_directory": stores_records and host in inventory.members("spark_masters"),
+        "spark_history_dir": runs_applications or host in inventory.hosts_in_group("spark_history"),
+        "spark_recovery_directory": stores_records and host in inventory.hosts_in_group("spark_masters"),
     }
     locations = [str(get(variable)) for variable, used in is_used.items() if used]
     return [location for location in locations if location.startswith(("/", "file:"))]
 
 
-def select(needs: NeedsByHost, probes: ProbesByHost) -> dict[str, int]:
+def select_account_ids(needs: NeedsByHost, probes: ProbesByHost) -> dict[str, int]:
     """Return the id with which each missing account is created, by variable. With 0, each host allocates an id."""
     selected = {}
     for account in account_ids.ALL:
         hosts = _host_accounts(account, needs, probes)
         existing = [host.existing_id for host in hosts if host.existing_id is not None]
-        selected[account.variable] = account_ids.select(account, hosts[0].configured_id if hosts else 0, existing)
+        selected[account.variable] = account_ids.select_id(account, hosts[0].configured_id if hosts else 0, existing)
     return selected
 
 
-def evaluate(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
+def check_host_account_ids(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Yield the accounts whose ids differ from the inventory's, or differ between hosts where that matters."""
-    yield from _collisions(needs, probes)
+    yield from _check_id_collisions(needs, probes)
     for account in account_ids.ALL:
         hosts = _host_accounts(account, needs, probes)
         if any(host.configured_id for host in hosts):
-            yield from _compare_with_inventory(account, hosts)
+            yield from _check_ids_match_inventory(account, hosts)
         else:
-            yield from _compare_hosts(account, hosts)
+            yield from _check_ids_match_across_hosts(account, hosts)
 
 
-def _collisions(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
+def _check_id_collisions(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Yield the missing accounts whose selected id is also that of the masters' account or of the cluster's other group."""
-    selected = select(needs, probes)
+    selected = select_account_ids(needs, probes)
     for account in account_ids.ALL:
         number = selected[account.variable]
         new_hosts = [host for host in _host_accounts(account, needs, probes) if host.existing_id is None]
@@ -109,7 +109,9 @@ def _collisions(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
         else:
             continue
         problem = f"{other} gives this id to another {account.kind}."
-        yield Problem(_names(new_hosts), account.variable, str(number), problem, f"set {account.variable} and {other} to different ids.")
+        yield Problem(
+            _host_names(new_hosts), account.variable, str(number), problem, f"set {account.variable} and {other} to different ids."
+        )
 
 
 def _host_accounts(account: AccountId, needs: NeedsByHost, probes: ProbesByHost) -> list[HostAccount]:
@@ -133,31 +135,33 @@ def _host_accounts(account: AccountId, needs: NeedsByHost, probes: ProbesByHost)
     return hosts
 
 
-def _compare_with_inventory(account: AccountId, hosts: Sequence[HostAccount]) -> Iterator[Problem]:
+def _check_ids_match_inventory(account: AccountId, hosts: Sequence[HostAccount]) -> Iterator[Problem]:
     value = str(hosts[0].configured_id)
     blocked = [host for host in hosts if host.existing_id is None and host.holder]
     if blocked:
-        problem = f"Another {account.kind} has this id: {name_list([f'{host.holder} on {host.host}' for host in blocked])}."
+        problem = f"Another {account.kind} has this id: {format_name_list([f'{host.holder} on {host.host}' for host in blocked])}."
         fix = f"set {account.variable} to an id that is free on all hosts, or remove the variable."
-        yield Problem(_names(blocked), account.variable, value, problem, fix)
+        yield Problem(_host_names(blocked), account.variable, value, problem, fix)
     different = [host for host in hosts if host.existing_id not in (None, host.configured_id)]
     if different:
-        problem = f"The existing {account.kind} {different[0].name} keeps its id: {_id_listing(different)}."
-        yield Problem(_names(different), account.variable, value, problem, REPAIR, warning=True)
+        problem = f"The existing {account.kind} {different[0].name} keeps its id: {_format_ids_by_host(different)}."
+        yield Problem(_host_names(different), account.variable, value, problem, REPAIR, warning=True)
 
 
-def _compare_hosts(account: AccountId, hosts: Sequence[HostAccount]) -> Iterator[Problem]:
+def _check_ids_match_across_hosts(account: AccountId, hosts: Sequence[HostAccount]) -> Iterator[Problem]:
     if len({host.existing_id for host in hosts} - {None}) < 2:
         return
-    summary = f"The {account.kind} {hosts[0].name} has different ids: {_id_listing(hosts)}."
+    summary = f"The {account.kind} {hosts[0].name} has different ids: {_format_ids_by_host(hosts)}."
     directories = _directories_with_different_ids(hosts)
     if directories:
-        problem = f"{summary} A host may be unable to use the files that another host writes to {name_list(directories)}."
-        yield Problem(_names(hosts), account.variable, "mixed", problem, REPAIR, warning=True)
+        problem = f"{summary} A host may be unable to use the files that another host writes to {format_name_list(directories)}."
+        yield Problem(_host_names(hosts), account.variable, "mixed", problem, REPAIR, warning=True)
     new_hosts = [host for host in hosts if host.existing_id is None]
     if new_hosts:
         problem = f"{summary} Each new host therefore allocates its own id."
-        yield Problem(_names(new_hosts), account.variable, "not set", problem, f"if the hosts share a directory, {REPAIR}", warning=True)
+        yield Problem(
+            _host_names(new_hosts), account.variable, "not set", problem, f"if the hosts share a directory, {REPAIR}", warning=True
+        )
 
 
 def _directories_with_different_ids(hosts: Sequence[HostAccount]) -> list[str]:
@@ -168,14 +172,14 @@ def _directories_with_different_ids(hosts: Sequence[HostAccount]) -> list[str]:
     return [directory for directory, numbers in ids.items() if len(numbers - {None}) > 1]
 
 
-def _id_listing(hosts: Sequence[HostAccount]) -> str:
+def _format_ids_by_host(hosts: Sequence[HostAccount]) -> str:
     """Return the existing ids, such as "994 on a; 995 on b and c"."""
     names: dict[int, list[str]] = {}
     for host in hosts:
         if host.existing_id is not None:
             names.setdefault(host.existing_id, []).append(host.host)
-    return "; ".join(f"{number} on {name_list(names[number])}" for number in sorted(names))
+    return "; ".join(f"{number} on {format_name_list(names[number])}" for number in sorted(names))
 
 
-def _names(hosts: Sequence[HostAccount]) -> tuple[str, ...]:
+def _host_names(hosts: Sequence[HostAccount]) -> tuple[str, ...]:
     return tuple(host.host for host in hosts)

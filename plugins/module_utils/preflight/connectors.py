@@ -7,12 +7,12 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
@@ -31,15 +31,15 @@ _NATIVE_PROCESSORS = {
 _LISTS = (VARIABLE, "spark_extra_versions", "spark_s3_locations", "spark_maven_repositories")
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_inventory(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems of the jars and of the S3 settings. Other rules report wrong types and values that differ between hosts."""
     hosts = tuple(inventory.spark_hosts())
-    if not hosts or not all(isinstance(inventory.get(hosts[0], name), list) for name in _LISTS):
+    if not hosts or not all(isinstance(inventory.host_variable(hosts[0], name), list) for name in _LISTS):
         return
     values = {**inventory.values[hosts[0]], "cluster_spark_lines": inventory.lines}
-    yield from _extra_jars(inventory, str(values.get("spark_version")))
+    yield from _check_extra_jars(inventory, str(values.get("spark_version")))
     try:
-        wanted = connectors.entries(values[VARIABLE])
+        wanted = connectors.parse_entries(values[VARIABLE])
     except ValueError as error:
         yield Problem(
             hosts, VARIABLE, "", str(error), f"use {', '.join(CONNECTORS)} or GROUP:ARTIFACT:VERSION. Files go in spark_extra_jars."
@@ -52,7 +52,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         *map(str, values["spark_extra_versions"] if values.get("spark_daemons") == "sparkd" else ()),
     ]
     for entry in wanted:
-        yield from _check_releases(inventory, values, entry, versions)
+        yield from _check_connector_releases(inventory, values, entry, versions)
     yield from _check_native_engine(inventory, values, wanted)
     if "s3" in wanted:
         yield from _check_s3_locations(values, hosts)
@@ -60,7 +60,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         yield from _check_s3_credentials(values, hosts)
         yield from _check_conditional_writes(values, versions, hosts)
     else:
-        yield from _without_s3(inventory, hosts)
+        yield from _check_missing_s3_connector(inventory, hosts)
 
 
 def _check_native_engine(inventory: Inventory, values: Mapping[str, Any], wanted: Sequence[str]) -> Iterator[Problem]:
@@ -69,21 +69,23 @@ def _check_native_engine(inventory: Inventory, values: Mapping[str, Any], wanted
         yield Problem(
             hosts, VARIABLE, native_engine.CONNECTOR, "The native engine needs sparkd.", "remove it, or set spark_daemons: sparkd."
         )
-    for host in inventory.members("spark_connect"):
-        is_native = native_engine.is_selected(written(as_dict(inventory.get(host, "spark_connect_properties")) or {}))
-        if is_native and native_engine.CONNECTOR not in connectors.of_version(values):
+    for host in inventory.hosts_in_group("spark_connect"):
+        is_native = native_engine.is_enabled_for_job(
+            flatten_properties(as_dict(inventory.host_variable(host, "spark_connect_properties")) or {})
+        )
+        if is_native and native_engine.CONNECTOR not in connectors.connectors_for_version(values):
             fix = f"add {native_engine.CONNECTOR} to {VARIABLE}, and set spark_version to a release of {native_engine.SPARK_VERSIONS[-1]}."
             yield Problem((host,), "spark_connect_properties", native_engine.PROPERTY, "The server's Spark has no native engine.", fix)
 
 
 def runs_native_jobs(inventory: Inventory, host: str) -> bool:
     """Return whether a host's processor must support the native engine."""
-    given = inventory.get(host, VARIABLE)
+    given = inventory.host_variable(host, VARIABLE)
     is_installed = isinstance(given, list) and native_engine.CONNECTOR in (str(entry).strip().lower() for entry in given)
-    return is_installed and host in (*inventory.members("spark_workers"), *inventory.members("spark_connect"))
+    return is_installed and host in (*inventory.hosts_in_group("spark_workers"), *inventory.hosts_in_group("spark_connect"))
 
 
-def evaluate_processors(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def check_native_engine_cpu(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject a processor on which the native engine would crash with an illegal instruction."""
     for host, found in facts.items():
         if not (needs[host]["native_engine"] and found and found["cpu_flags"] and found["machine"] in _NATIVE_PROCESSORS):
@@ -101,47 +103,48 @@ def _check_repositories(urls: Sequence[object], hosts: tuple[str, ...]) -> Itera
         yield Problem(hosts, "spark_maven_repositories", "", "The list is empty, or an entry is not a URL.", fix)
 
 
-def _check_releases(inventory: Inventory, values: Mapping[str, Any], entry: str, versions: list[str]) -> Iterator[Problem]:
+def _check_connector_releases(inventory: Inventory, values: Mapping[str, Any], entry: str, versions: list[str]) -> Iterator[Problem]:
     """Check that a connector has a release for each Spark version. The first of `versions` is spark_version."""
-    lacking = [version for version in versions if entry not in connectors.of_version(values, version)]
+    lacking = [version for version in versions if entry not in connectors.connectors_for_version(values, version)]
     if not lacking or (entry == native_engine.CONNECTOR and lacking != versions):  # The leader rejects a native job for another version.
         return
     if entry in CONNECTORS:
-        problem = f"This connector has no usable release for Spark {name_list(lacking)}."
-        works = [version for version in inventory.checksums if connectors.release(entry, version)]
+        problem = f"This connector has no usable release for Spark {format_name_list(lacking)}."
+        works = [version for version in inventory.checksums if connectors.release_coordinates(entry, version)]
         name = "spark_version" if versions[0] in lacking else "spark_extra_versions"
-        fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {name_list(works)}' if works else ''}."
+        fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {format_name_list(works)}' if works else ''}."
     else:
-        problem = connectors.mismatch(entry, lacking[0], inventory.lines)
+        problem = connectors.describe_version_mismatch(entry, lacking[0], inventory.lines)
         fix = "add or use the coordinates for that Spark version."
     is_needed = entry == "s3" and any(connectors.s3_locations(values).values())
     yield Problem(tuple(inventory.spark_hosts()), VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
 
 
-def unsupported(inventory: Inventory, host: str, variable: str) -> str:
+def s3_location_without_connector(inventory: Inventory, host: str, variable: str) -> str:
     """Return a variable's S3 location if nothing in the inventory can supply S3's classes. The jars may have been copied by hand."""
     names = (VARIABLE, "spark_extra_jars", "spark_defaults", "spark_environment", "spark_environment_lines", "spark_history_properties")
-    text, location = str([inventory.get(host, name) for name in names]), str(inventory.get(host, variable))
+    text, location = str([inventory.host_variable(host, name) for name in names]), str(inventory.host_variable(host, variable))
     is_supplied = (
-        re.search(r"(?i)'s3'|(aws|s3)[\w.-]*\.jar|hadoop-(aws|cloud)|classpath", text) or inventory.get(host, "spark_source") == "local"
+        re.search(r"(?i)'s3'|(aws|s3)[\w.-]*\.jar|hadoop-(aws|cloud)|classpath", text)
+        or inventory.host_variable(host, "spark_source") == "local"
     )
     return location if re.match("s3[an]?:", location) and not is_supplied else ""
 
 
-def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def check_s3_event_log_support(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject event logs on S3 if the history server's Spark cannot read them."""
     for host, found in facts.items():
         if needs[host]["s3_event_logs"] and found and not found["spark_has_s3"]:
             problem = "Spark has no S3 connector, so the history server and every application would fail."
-            yield Problem((host,), "spark_history_dir", show("", needs[host]["s3_event_logs"]), problem, ADD_S3)
+            yield Problem((host,), "spark_history_dir", format_value("", needs[host]["s3_event_logs"]), problem, ADD_S3)
 
 
-def _extra_jars(inventory: Inventory, main: str) -> Iterator[Problem]:
-    for value, hosts in inventory.by_value("spark_extra_jars", inventory.spark_hosts()):
+def _check_extra_jars(inventory: Inventory, main: str) -> Iterator[Problem]:
+    for value, hosts in inventory.group_hosts_by_value("spark_extra_jars", inventory.spark_hosts()):
         with contextlib.suppress(ValueError, TypeError):  # The role spark reports invalid entries.
-            jars = spark_extras.jars(value)
+            jars = spark_extras.parse_extra_jars(value)
             for jar in jars:
-                found = [connectors.mismatch(jar.name, version, inventory.lines) for version in jar.versions or (main,)]
+                found = [connectors.describe_version_mismatch(jar.name, version, inventory.lines) for version in jar.versions or (main,)]
                 if "hadoop-aws" in jar.name and not any(re.search("bundle|aws-java-sdk", other.name) for other in jars):
                     found.append("The jar also needs the AWS SDK, because spark_extra_jars resolves no dependencies.")
                 if any(found):
@@ -149,21 +152,25 @@ def _extra_jars(inventory: Inventory, main: str) -> Iterator[Problem]:
                     yield Problem(hosts, "spark_extra_jars", jar.name, " ".join(filter(None, found)), fix, warning=True)
 
 
-def _without_s3(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_missing_s3_connector(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
     for name in ("spark_history_dir", "spark_warehouse_dir"):
-        if value := unsupported(inventory, hosts[0], name):
-            yield Problem(hosts, name, show("", value), "Applications fail unless Spark has an S3 connector.", ADD_S3, warning=True)
-    if unused := [name for name in S3_VARIABLES if inventory.get(hosts[0], name) and name not in inventory.referenced]:
-        yield Problem(hosts, name_list(unused), "", "Only the connector s3 reads these settings.", f"add s3 to {VARIABLE}.", warning=True)
+        if value := s3_location_without_connector(inventory, hosts[0], name):
+            yield Problem(hosts, name, format_value("", value), "Applications fail unless Spark has an S3 connector.", ADD_S3, warning=True)
+    if unused := [name for name in S3_VARIABLES if inventory.host_variable(hosts[0], name) and name not in inventory.referenced]:
+        yield Problem(
+            hosts, format_name_list(unused), "", "Only the connector s3 reads these settings.", f"add s3 to {VARIABLE}.", warning=True
+        )
 
 
 def _check_conditional_writes(values: Mapping[str, Any], versions: Sequence[str], hosts: tuple[str, ...]) -> Iterator[Problem]:
     """Report Spark 4.0, whose Hadoop cannot send a conditional write. The first of `versions` is spark_version."""
-    unsafe = [version for version in versions if connectors.minor(version) == "4.0" and connectors.release("s3", version)]
+    unsafe = [
+        version for version in versions if connectors.minor_version(version) == "4.0" and connectors.release_coordinates("s3", version)
+    ]
     if not unsafe or not connectors.uses_conditional_writes(values):
         return
     problem = (
-        f"Spark {name_list(unsafe)} has no conditional writes, so two drivers could commit the same Delta Lake version or stream batch "
+        f"Spark {format_name_list(unsafe)} has no conditional writes, so two drivers could commit the same Delta Lake version or stream batch "
         "on S3. Jobs fail when they commit either there."
     )
     fix = f"use Spark 4.1.4 or 3.5.10 instead. {connectors.CONDITIONAL_WRITES_OPT_OUT}"
@@ -176,16 +183,18 @@ def _check_s3_locations(values: Mapping[str, Any], hosts: tuple[str, ...]) -> It
     given = [(name, str(values.get(name))) for name in ("spark_history_dir", "spark_warehouse_dir")]
     for name, url in [*given, *(("spark_s3_locations", url) for url, is_own in locations.items() if not is_own)]:
         if url.lower().startswith("s3") and not re.fullmatch(r"s3a://[\w.-]+" + ("/.+" if (name, url) in given else "(/.*)?"), url):
-            yield Problem(hosts, name, show("", url), "This variable needs an s3a:// location.", "write s3a://BUCKET/PATH.")
+            yield Problem(hosts, name, format_value("", url), "This variable needs an s3a:// location.", "write s3a://BUCKET/PATH.")
         elif url.startswith("s3a://") and not _USABLE_BUCKET.fullmatch(url.split("/")[2]):
             fix = "use a bucket whose name has no underscore, and no digit directly after its last dot."
-            yield Problem(hosts, name, show("", url), "Hadoop cannot parse this bucket's name.", fix)
+            yield Problem(hosts, name, format_value("", url), "Hadoop cannot parse this bucket's name.", fix)
 
 
 def _check_s3_endpoint(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
     endpoint = str(values.get("spark_s3_endpoint") or "").strip()
     if not re.fullmatch(r"|(https?://)?[\w.:\[\]-]+(/[\w/.-]*)?", endpoint):
-        yield Problem(hosts, "spark_s3_endpoint", show("", endpoint), "This is not a server's address.", "write https://HOST[:PORT].")
+        yield Problem(
+            hosts, "spark_s3_endpoint", format_value("", endpoint), "This is not a server's address.", "write https://HOST[:PORT]."
+        )
 
 
 def _check_s3_credentials(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
@@ -197,6 +206,6 @@ def _check_s3_credentials(values: Mapping[str, Any], hosts: tuple[str, ...]) -> 
         problem = "The keys apply only to the buckets of the cluster's S3 locations, and the inventory names none."
         yield Problem(hosts, "spark_s3_locations", "empty", problem, "list the locations, such as [s3a://BUCKET/PATH].")
     if values.get("spark_separate_users") and (locations or missing):
-        shared = "whatever the hosts' instance role allows" if missing else f"the data in {name_list(list(locations))}"
+        shared = "whatever the hosts' instance role allows" if missing else f"the data in {format_name_list(list(locations))}"
         fix = "keep private data in buckets that the cluster's credentials cannot access, and let jobs bring their own keys."
         yield Problem(hosts, VARIABLE, "s3", f"Despite spark_separate_users, every user can read and delete {shared}.", fix, warning=True)

@@ -9,11 +9,11 @@ import dataclasses
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, meant_by, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, correct_typo, format_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SizesRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost, measured_facts
@@ -50,35 +50,40 @@ Finding = tuple[str, str, str]
 Offer = tuple[float, int]
 
 
-def check(inventory: Inventory) -> list[Problem]:
+def check_spark_defaults(inventory: Inventory) -> list[Problem]:
     """Return the warnings about spark_defaults."""
-    offers = {configured_offer(inventory, host) for host in inventory.members("spark_workers")}
+    offers = {configured_worker_resources(inventory, host) for host in inventory.hosts_in_group("spark_workers")}
     found: dict[Problem, list[str]] = {}
-    for value, hosts in inventory.by_value("spark_defaults", inventory.spark_hosts()):
-        properties = written(value) if isinstance(value, Mapping) else {}
-        findings = [finding for name, text in properties.items() for finding in _entry(name, text)]
-        findings += [*_combinations(inventory, hosts[0], properties), *_unplaceable(properties, offers)]
+    for value, hosts in inventory.group_hosts_by_value("spark_defaults", inventory.spark_hosts()):
+        properties = flatten_properties(value) if isinstance(value, Mapping) else {}
+        findings = [finding for name, text in properties.items() for finding in _check_property(name, text)]
+        findings += [*_check_property_combinations(inventory, hosts[0], properties), *_check_processes_fit_workers(properties, offers)]
         for finding in findings:
-            found.setdefault(_warning(properties, *finding), []).extend(hosts)
-    return [*(dataclasses.replace(problem, hosts=tuple(hosts)) for problem, hosts in found.items()), *_addresses(inventory)]
+            found.setdefault(_property_warning(properties, *finding), []).extend(hosts)
+    return [
+        *(dataclasses.replace(problem, hosts=tuple(hosts)) for problem, hosts in found.items()),
+        *_check_host_specific_addresses(inventory),
+    ]
 
 
-def _warning(properties: Mapping[str, str], name: str, problem: str, fix: str) -> Problem:
-    return Problem((), f"spark_defaults, {name}", show(name, properties[name]) if name in properties else "not set", problem, fix, True)
+def _property_warning(properties: Mapping[str, str], name: str, problem: str, fix: str) -> Problem:
+    return Problem(
+        (), f"spark_defaults, {name}", format_value(name, properties[name]) if name in properties else "not set", problem, fix, True
+    )
 
 
-def _amount(text: object, units: Mapping[str, float]) -> float | None:
+def _parse_amount_with_unit(text: object, units: Mapping[str, float]) -> float | None:
     """Return a whole number multiplied by its unit, or None if the text has another form."""
     match = re.fullmatch(r"(\d{1,18})([a-z]*)", str(text).strip().lower())
     return int(match[1]) * units[match[2]] if match and match[2] in units else None
 
 
-def _entry(name: str, value: str) -> Iterator[Finding]:
+def _check_property(name: str, value: str) -> Iterator[Finding]:
     """Check one property."""
     if not name.startswith("spark."):
         fix = "set it in spark_environment." if name.isupper() else f"correct the name. For a Hadoop property, write spark.hadoop.{name}."
         yield name, "Spark ignores properties whose names do not start with the prefix spark.", fix
-    elif name not in PROPERTIES and (meant := meant_by(name.replace(".", "_").lower(), _TYPO_CANDIDATES)):
+    elif name not in PROPERTIES and (meant := correct_typo(name.replace(".", "_").lower(), _TYPO_CANDIDATES)):
         yield name, "Spark has no property of this name, so it would have no effect.", f"did you mean {_TYPO_CANDIDATES[meant]}?"
     elif _OTHER_MANAGER.match(name):
         yield name, "This property belongs to another cluster manager and has no effect in standalone mode.", "remove the property."
@@ -88,17 +93,17 @@ def _entry(name: str, value: str) -> Iterator[Finding]:
         problem = "Shells and Python applications cannot start in cluster mode on a standalone cluster."
         yield name, problem, "remove the property, and pass --deploy-mode cluster to spark-submit."
     elif "${" not in value:  # Spark substitutes such references when an application starts.
-        yield from _value(name, value)
+        yield from _check_property_value(name, value)
 
 
-def _value(name: str, value: str) -> Iterator[Finding]:
+def _check_property_value(name: str, value: str) -> Iterator[Finding]:
     """Check the values that Spark validates when an application starts."""
     fails = "so applications would fail to start."
     if name in ("spark.executor.memory", "spark.driver.memory"):
-        if (_amount(value, _MEGABYTES) or 0) < MIN_HEAP_MB:
+        if (_parse_amount_with_unit(value, _MEGABYTES) or 0) < MIN_HEAP_MB:
             yield name, f"Spark needs a whole number with a unit, and at least {MIN_HEAP_MB}m, {fails}", "use a size such as 1536m or 2g."
     elif name in ("spark.executor.cores", "spark.driver.cores"):
-        if not _amount(value, {"": 1}):
+        if not _parse_amount_with_unit(value, {"": 1}):
             yield name, f"Spark needs a whole number of at least 1, {fails}", "correct the value."
     elif match := re.fullmatch(r"spark\.(driver|executor)\.(?:extra|default)JavaOptions", name):
         if "-Xmx" in value:
@@ -109,35 +114,38 @@ def _value(name: str, value: str) -> Iterator[Finding]:
         yield name, f"Spark accepts only true or false, {fails}", "correct the value."
 
 
-def _combinations(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
+def _check_property_combinations(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
     """Find properties that contradict each other."""
-    yield from _check_limits(inventory, host, properties)
-    yield from _check_prerequisites(inventory, host, properties)
+    yield from _check_amounts_within_limits(inventory, host, properties)
+    yield from _check_feature_prerequisites(inventory, host, properties)
 
 
-def _check_limits(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
+def _check_amounts_within_limits(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
     """Find amounts that exceed the limit that another setting defines."""
-    shrinks_executors = as_bool(inventory.get(host, "spark_auto_size"))
+    shrinks_executors = as_bool(inventory.host_variable(host, "spark_auto_size"))
     for name, default, limit, limit_default, units, consequence in _LIMITS:
         if limit == "spark.cores.max" and shrinks_executors:
             continue
         limit_text = properties.get(limit, limit_default)
-        wanted, allowed = _amount(properties.get(name, default), units), _amount(limit_text, units)
+        wanted, allowed = _parse_amount_with_unit(properties.get(name, default), units), _parse_amount_with_unit(limit_text, units)
         if wanted and allowed and wanted > allowed:
             yield name, f"The value exceeds {limit} ({limit_text}), so {consequence}.", f"lower {name}, or raise {limit}."
-    cores, default_cores = as_int(properties.get("spark.executor.cores")) or 0, as_int(inventory.get(host, "spark_default_cores")) or 0
+    cores, default_cores = (
+        as_int(properties.get("spark.executor.cores")) or 0,
+        as_int(inventory.host_variable(host, "spark_default_cores")) or 0,
+    )
     if "spark.cores.max" not in properties and 0 < default_cores < cores and not shrinks_executors:
         problem = f"The value exceeds spark_default_cores ({default_cores}), so applications get no executor."
         yield "spark.executor.cores", problem, "lower spark.executor.cores, or raise spark_default_cores."
 
 
-def _check_prerequisites(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
+def _check_feature_prerequisites(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
     """Find enabled features that need another setting."""
     enabled = {name for name, value in properties.items() if value.lower() == "true"}
     if "spark.memory.offHeap.enabled" in enabled and properties.get("spark.memory.offHeap.size", "0") == "0":
         yield "spark.memory.offHeap.enabled", "Applications fail to start without an off-heap size.", "set spark.memory.offHeap.size."
     keeps_shuffle_data = (
-        as_bool(inventory.get(host, "spark_shuffle_service"))
+        as_bool(inventory.host_variable(host, "spark_shuffle_service"))
         or properties.get("spark.dynamicAllocation.shuffleTracking.enabled", "").lower() != "false"
         or enabled & {"spark.shuffle.service.enabled", "spark.storage.decommission.shuffleBlocks.enabled"}
         or "spark.shuffle.sort.io.plugin.class" in properties
@@ -147,29 +155,29 @@ def _check_prerequisites(inventory: Inventory, host: str, properties: Mapping[st
         yield "spark.dynamicAllocation.enabled", problem, "set spark_shuffle_service: true."
 
 
-def configured_offer(inventory: Inventory, host: str) -> Offer:
+def configured_worker_resources(inventory: Inventory, host: str) -> Offer:
     """Return the resources that a worker is configured to offer."""
-    environment = {entry.name: entry.value for entry in owned.environment(inventory, host)}
-    memory = environment.get("SPARK_WORKER_MEMORY", inventory.get(host, "spark_worker_memory"))
-    cores = environment.get("SPARK_WORKER_CORES", inventory.get(host, "spark_worker_cores"))
+    environment = {entry.name: entry.value for entry in owned.environment_settings(inventory, host)}
+    memory = environment.get("SPARK_WORKER_MEMORY", inventory.host_variable(host, "spark_worker_memory"))
+    cores = environment.get("SPARK_WORKER_CORES", inventory.host_variable(host, "spark_worker_cores"))
     # Treat a memory size without a unit as unknown (0). A separate preflight rule reports that mistake.
-    return (0 if as_int(memory) else _amount(memory, _MEGABYTES) or 0), as_int(cores) or 0
+    return (0 if as_int(memory) else _parse_amount_with_unit(memory, _MEGABYTES) or 0), as_int(cores) or 0
 
 
-def _unplaceable(properties: Mapping[str, str], offers: Iterable[Offer]) -> Iterator[Finding]:
+def _check_processes_fit_workers(properties: Mapping[str, str], offers: Iterable[Offer]) -> Iterator[Finding]:
     """Find executors and drivers that fit no worker."""
     offers = sorted(offers, reverse=True)
     for process, default, affected in (("executor", "1g", "applications"), ("driver", "", "applications in cluster mode")):
         memory_name, cores_name = f"spark.{process}.memory", f"spark.{process}.cores"
         if process == "executor" and cores_name not in properties and "spark.task.cpus" in properties:
             cores_name = "spark.task.cpus"
-        memory = _amount(properties.get(memory_name, default), _MEGABYTES) or 0
+        memory = _parse_amount_with_unit(properties.get(memory_name, default), _MEGABYTES) or 0
         cores = as_int(properties.get(cores_name)) or 1
         enough_memory = [offer for offer in offers if not 0 < offer[0] < memory]
         if offers and all(0 < offer[1] < cores for offer in enough_memory):
             sizes = [f"{offered_mb:.0f} MiB" * bool(offered_mb) for offered_mb, _ in offers[:3]]
             counts = [f"{offered_cores} cores" * bool(offered_cores) for _, offered_cores in offers[:3]]
-            largest = "; ".join(name_list(list(filter(None, pair))) for pair in zip(sizes, counts, strict=True))
+            largest = "; ".join(format_name_list(list(filter(None, pair))) for pair in zip(sizes, counts, strict=True))
             needed = f"{memory:.0f} MiB and " * bool(memory) + ("1 core" if cores == 1 else f"{cores} cores")
             yield (
                 cores_name if enough_memory else memory_name,
@@ -178,11 +186,11 @@ def _unplaceable(properties: Mapping[str, str], offers: Iterable[Offer]) -> Iter
             )
 
 
-def _addresses(inventory: Inventory) -> Iterator[Problem]:
+def _check_host_specific_addresses(inventory: Inventory) -> Iterator[Problem]:
     """Find addresses that are valid on only one host, but that other hosts would use."""
     found: dict[tuple[str, str], list[str]] = {}
-    for value, hosts in inventory.by_value("spark_defaults", inventory.spark_hosts()):
-        for name, address in written(value).items() if isinstance(value, Mapping) else ():
+    for value, hosts in inventory.group_hosts_by_value("spark_defaults", inventory.spark_hosts()):
+        for name, address in flatten_properties(value).items() if isinstance(value, Mapping) else ():
             wildcard = name.endswith("bindAddress") and address in ("0.0.0.0", "::", "[::]")  # noqa: S104 - Nothing is bound here.
             if name in OF_ONE_HOST and "${" not in address and not wildcard:
                 found.setdefault((name, address), []).extend(hosts)
@@ -190,21 +198,26 @@ def _addresses(inventory: Inventory) -> Iterator[Problem]:
         if _LOOPBACK.fullmatch(address) and len(inventory.spark_hosts()) > 1:
             problem = "Other hosts cannot reach this address, so applications would fail."
         elif len(shared) > 1:
-            problem = f"This address belongs to one host, but {name_list(shared)} would all use it, so applications would fail there."
+            problem = (
+                f"This address belongs to one host, but {format_name_list(shared)} would all use it, so applications would fail there."
+            )
         else:
             continue
         fix = "remove the property, or set it for a single host in host_vars."
-        yield Problem(tuple(shared), f"spark_defaults, {name}", show(name, address), problem, fix, warning=True)
+        yield Problem(tuple(shared), f"spark_defaults, {name}", format_value(name, address), problem, fix, warning=True)
 
 
-def request(inventory: Inventory, host: str) -> SizesRequest:
-    """Return a host's input for ``evaluate``: the memory and core settings in spark_defaults, and its worker's configured resources."""
-    properties = written(owned.mapping(inventory, host, "spark_defaults")) if host in inventory.spark_hosts() else {}
+def build_sizes_request(inventory: Inventory, host: str) -> SizesRequest:
+    """Return a host's input for ``check_sizes_against_hardware``: the memory and core settings in spark_defaults, and its worker's configured resources."""
+    properties = flatten_properties(owned.variable_as_mapping(inventory, host, "spark_defaults")) if host in inventory.spark_hosts() else {}
     sizes = {name: str(value) for name, value in properties.items() if re.fullmatch(r"spark\.\w+\.(?:memory|cores|cpus)", name)}
-    return {"properties": sizes, "offer": list(configured_offer(inventory, host)) if host in inventory.members("spark_workers") else []}
+    return {
+        "properties": sizes,
+        "offer": list(configured_worker_resources(inventory, host)) if host in inventory.hosts_in_group("spark_workers") else [],
+    }
 
 
-def _default_offer(facts: HostFacts | None) -> Offer:
+def _default_worker_resources(facts: HostFacts | None) -> Offer:
     """Return what a worker offers without configuration. An unknown amount is 0."""
     if not facts:
         return 0, 0
@@ -212,7 +225,7 @@ def _default_offer(facts: HostFacts | None) -> Offer:
     return memory_mb, facts["cores"]
 
 
-def evaluate(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
+def check_sizes_against_hardware(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
     """Warn about executors and drivers that are too large for every worker, based on the measured hardware.
 
     A worker whose hardware was not measured is assumed to be large enough.
@@ -228,11 +241,13 @@ def evaluate(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
         if sizes["offer"]:
             memory, cores = sizes["offer"]
             configured.add((memory, int(cores)))
-            default_mb, default_cores = _default_offer(facts.get(host))
+            default_mb, default_cores = _default_worker_resources(facts.get(host))
             actual.add((memory or default_mb, int(cores) or default_cores))
     return [
-        dataclasses.replace(_warning(dict(items), *finding), hosts=tuple(hosts))
+        dataclasses.replace(_property_warning(dict(items), *finding), hosts=tuple(hosts))
         for items, hosts in hosts_of.items()
-        if not any(_unplaceable(dict(items), configured))  # Skip the cases that `check` has already reported from the inventory alone.
-        for finding in _unplaceable(dict(items), actual)
+        if not any(
+            _check_processes_fit_workers(dict(items), configured)
+        )  # Skip the cases that `check_spark_defaults` has already reported from the inventory alone.
+        for finding in _check_processes_fit_workers(dict(items), actual)
     ]

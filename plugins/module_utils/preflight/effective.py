@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterator, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import Entry, environment_lines, mapping
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import argument_file, options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import Entry, environment_lines, variable_as_mapping
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import split_argument_file, split_launcher_options
 
 _DAEMON = ("spark_defaults", "spark_daemon_properties")
 _OPTS = "SPARK_DAEMON_JAVA_OPTS"
@@ -36,62 +36,67 @@ _DRIVER_OPTION_KEYS = ("spark.driver.extraJavaOptions", "spark.driver.defaultJav
 _REFERENCE = re.compile(r"\$(\w+)|\$\{(\w+)(?::?([-+])((?:\$\{\w+\}|[^}])*))?\}")
 
 
-def settings(inventory: Inventory, host: str) -> Iterator[tuple[str, Entry]]:
+def effective_service_settings(inventory: Inventory, host: str) -> Iterator[tuple[str, Entry]]:
     """Yield each service of a Spark host with each setting that the inventory sets for it and that no later source overrides."""
-    environment = _environment(inventory, host)
+    environment = _effective_environment(inventory, host)
     for service, (group, sources) in SERVICES.items():
-        if (group and host not in inventory.members(group)) or (service == _SHUFFLE and not inventory.get(host, "spark_shuffle_service")):
+        if (group and host not in inventory.hosts_in_group(group)) or (
+            service == _SHUFFLE and not inventory.host_variable(host, "spark_shuffle_service")
+        ):
             continue
         found = {name: entry for name, entry in environment.items() if name.startswith("SPARKD_") and service in _SPARKD and entry.value}
         for source in sources:
             if variable := environment.get(source):
                 where = f"{variable.source}, {source}"
-                found |= {name: Entry(name, value, where) for name, value in _java_properties(inventory, host, variable)}
+                found |= {name: Entry(name, value, where) for name, value in _extract_java_properties(inventory, host, variable)}
             else:
-                found |= {name: Entry(name, value, source) for name, value in written(mapping(inventory, host, source)).items()}
+                found |= {
+                    name: Entry(name, value, source)
+                    for name, value in flatten_properties(variable_as_mapping(inventory, host, source)).items()
+                }
         yield from ((service, entry) for entry in found.values())
 
 
-def driver_settings(inventory: Inventory, host: str) -> Iterator[Entry]:
+def effective_driver_settings(inventory: Inventory, host: str) -> Iterator[Entry]:
     """Yield each property that a host's applications or its Connect server may get, including the -D options of their JVMs."""
-    properties = [entry for service, entry in settings(inventory, host) if service in ("applications", "Connect servers")]
+    properties = [entry for service, entry in effective_service_settings(inventory, host) if service in ("applications", "Connect servers")]
     yield from properties
     java_options = [entry for entry in properties if entry.name in _DRIVER_OPTION_KEYS]
-    java_options += [entry for name, entry in _environment(inventory, host).items() if name in _DRIVER_OPTS]
+    java_options += [entry for name, entry in _effective_environment(inventory, host).items() if name in _DRIVER_OPTS]
     for entry in java_options:
-        for name, value in _java_properties(inventory, host, entry):
+        for name, value in _extract_java_properties(inventory, host, entry):
             yield Entry(name, value, f"{entry.source}, {entry.name}")
 
 
-def _environment(inventory: Inventory, host: str) -> dict[str, Entry]:
+def _effective_environment(inventory: Inventory, host: str) -> dict[str, Entry]:
     """Return the environment after spark-env.sh. No command is run, so every assignment counts, even in a branch of a condition."""
-    values = written(mapping(inventory, host, "spark_environment"))
+    values = flatten_properties(variable_as_mapping(inventory, host, "spark_environment"))
     sources = dict.fromkeys(values, "spark_environment")
-    for name, appends, value in shell_assignments.possible(environment_lines(inventory, host)):
-        values[name] = (values.get(name, "") if appends else "") + _expand(value, values)
+    for name, appends, value in shell_assignments.find_all_assignments(environment_lines(inventory, host)):
+        values[name] = (values.get(name, "") if appends else "") + _expand_shell_variables(value, values)
         sources[name] = "spark_environment_lines"
     return {name: Entry(name, value, sources[name]) for name, value in values.items()}
 
 
-def _expand(text: str, values: Mapping[str, str]) -> str:
+def _expand_shell_variables(text: str, values: Mapping[str, str]) -> str:
     """Replace the references to variables. A reference to an unknown variable stays, because the host may define that variable."""
 
-    def one(match: re.Match[str]) -> str:
+    def expand_reference(match: re.Match[str]) -> str:
         name, operator = match[1] or match[2], match[3]
         if operator and bool(values.get(name)) == (operator == "+"):
-            return _expand(match[4], values)
+            return _expand_shell_variables(match[4], values)
         return values.get(name, "" if operator else match[0])
 
-    return _REFERENCE.sub(one, text)
+    return _REFERENCE.sub(expand_reference, text)
 
 
-def _java_properties(inventory: Inventory, host: str, variable: Entry) -> Iterator[tuple[str, str]]:
+def _extract_java_properties(inventory: Inventory, host: str, variable: Entry) -> Iterator[tuple[str, str]]:
     """Yield the -D options in an environment variable, and in the argument files of spark_conf_files that it names."""
     with contextlib.suppress(ValueError):  # The service reports an unclosed quote when it starts.
-        for word in options(variable.value or ""):
-            file = mapping(inventory, host, "spark_conf_files").get(word.rpartition("/")[2]) if word.startswith("@") else None
+        for word in split_launcher_options(variable.value or ""):
+            file = variable_as_mapping(inventory, host, "spark_conf_files").get(word.rpartition("/")[2]) if word.startswith("@") else None
             content = file.get("content") if isinstance(file, Mapping) else file
-            for option in argument_file(str(content)) if content else [word]:
+            for option in split_argument_file(str(content)) if content else [word]:
                 if option.startswith("-D"):
                     name, _, value = option[2:].partition("=")
                     yield name, value

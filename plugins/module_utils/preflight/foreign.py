@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import UNITS
@@ -65,38 +65,38 @@ ACCOUNT_TEXTS = {
 }
 
 
-def request(inventory: Inventory, host: str) -> ForeignRequest:
+def build_probe_request(inventory: Inventory, host: str) -> ForeignRequest:
     """Return the locations and the accounts that the host's roles use."""
     get = inventory.values[host].get
     logins = all(as_bool(get(name)) is not False for name in ("ssh_trust_enabled", "ssh_trust_verify"))
     result: ForeignRequest = {"replace": bool(as_bool(get("takeover_replace"))), "logins": logins}
     if host in inventory.spark_hosts():
-        groups = [group for group in KNOWN_GROUPS if host in inventory.members(group)]
+        groups = [group for group in KNOWN_GROUPS if host in inventory.hosts_in_group(group)]
         line = inventory.lines.get(".".join(str(get("spark_version")).split(".")[:2]), {})
-        result["spark"] = claims.spark(get, claims.spark_units(get, groups), str(line.get("scala", "")))
-    if host in inventory.ensemble():
-        result["zookeeper"] = claims.zookeeper(get)
+        result["spark"] = claims.build_spark_claims(get, claims.spark_units(get, groups), str(line.get("scala", "")))
+    if host in inventory.zookeeper_hosts():
+        result["zookeeper"] = claims.build_zookeeper_claims(get)
     return result
 
 
-def evaluate(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
+def check_software_conflicts(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
     """Return the problems that the probes found. Hosts with the same problem share one entry."""
     hosts: dict[Problem, list[str]] = {}
     for host, result in measured.items():
-        for problem in dict.fromkeys(_problems(needs[host], result["facts"])):
+        for problem in dict.fromkeys(_host_conflict_problems(needs[host], result["facts"])):
             hosts.setdefault(problem, []).append(host)
     return [dataclasses.replace(problem, hosts=tuple(names)) for problem, names in hosts.items()]
 
 
-def _problems(need: Requirements, facts: HostFacts) -> Iterator[Problem]:
+def _host_conflict_problems(need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     found = facts["foreign"]
     if not found:
         return
-    listeners = _listeners(need, facts)
+    listeners = _ports_held_by_foreign_units(need, facts)
     for conflict in found["conflicts"]:
         if conflict["kind"] not in ACCOUNT_TEXTS:
             ports = [str(entry["port"]) for entry in listeners.pop(conflict["path"], ())]
-            yield _conflict(conflict, ports, need["foreign"]["replace"])
+            yield _conflict_to_problem(conflict, ports, need["foreign"]["replace"])
         elif conflict["kind"] != "shell" or need["foreign"]["logins"]:
             problem, fix = (text.format(**conflict) for text in ACCOUNT_TEXTS[conflict["kind"]])
             yield Problem((), conflict["variable"], conflict["path"], problem, fix)
@@ -107,7 +107,7 @@ def _problems(need: Requirements, facts: HostFacts) -> Iterator[Problem]:
             yield Problem((), entry["variable"], str(entry["port"]), problem, fix)
 
 
-def _listeners(need: Requirements, facts: HostFacts) -> dict[str, list[RequiredPort]]:
+def _ports_held_by_foreign_units(need: Requirements, facts: HostFacts) -> dict[str, list[RequiredPort]]:
     """Return the required ports that are in use, by unit. Only other software's units that have one of this project's names count."""
     found: dict[str, list[RequiredPort]] = {}
     for entry in need["ports"]:
@@ -120,10 +120,10 @@ def _listeners(need: Requirements, facts: HostFacts) -> dict[str, list[RequiredP
     return found
 
 
-def _conflict(conflict: ForeignConflict, ports: list[str], has_consent: bool) -> Problem:
+def _conflict_to_problem(conflict: ForeignConflict, ports: list[str], has_consent: bool) -> Problem:
     kind, variable = conflict["kind"], conflict["variable"]
     problem, keep, effect = (text.format(**conflict) for text in TEXTS[kind])
-    problem += f" The service listens on port {name_list(ports)}." if ports else ""
+    problem += f" The service listens on port {format_name_list(ports)}." if ports else ""
     if kind == "unit" and conflict["component"] == "zookeeper":
         keep = "set zookeeper_external to use this ZooKeeper, choose other hosts for the group zookeeper"
     elif variable == "spark_conf_files":

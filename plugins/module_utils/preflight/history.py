@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 
 GROUP = "spark_history"
 VARIABLE = "spark_history_dir"
@@ -19,18 +19,18 @@ _SCHEME = re.compile(r"([a-z][a-z0-9+.-]*):/")
 _WITH_PERMISSIONS = ("file", "hdfs", "webhdfs", "swebhdfs", "viewfs")
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_event_log_settings(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems of the event log directory."""
     yield from _check_history_server(inventory)
-    yield from _check_privacy(inventory)
+    yield from _check_event_log_privacy(inventory)
 
 
-def _check_privacy(inventory: Inventory) -> Iterator[Problem]:
+def _check_event_log_privacy(inventory: Inventory) -> Iterator[Problem]:
     """Reject event logs that every job can read although the cluster has separate users."""
     found: dict[tuple[str, str], dict[str, None]] = {}
-    separating = set(security.enabled(inventory, "spark_separate_users"))
+    separating = set(security.hosts_with_setting_enabled(inventory, "spark_separate_users"))
     for host in filter(separating.__contains__, inventory.spark_hosts()):
-        for setting in _directories(inventory, host):
+        for setting in _event_log_directories(inventory, host):
             found.setdefault(setting, {})[host] = None
     for (variable, directory), hosts in found.items():
         scheme = _SCHEME.match(directory.strip().lower())
@@ -38,37 +38,37 @@ def _check_privacy(inventory: Inventory) -> Iterator[Problem]:
             yield Problem(
                 tuple(hosts),
                 variable,
-                show("", directory),
+                format_value("", directory),
                 f"Despite spark_separate_users, every job could read all event logs, because {scheme[1]} has no permissions for each "
                 "user. Event logs contain queries, and the secrets that programs set at run time.",
                 "use a directory that all hosts mount, such as /mnt/shared/spark-history, or remove the setting.",
             )
 
 
-def _directories(inventory: Inventory, host: str) -> Iterator[tuple[str, str]]:
+def _event_log_directories(inventory: Inventory, host: str) -> Iterator[tuple[str, str]]:
     """Yield each setting that names an event log directory for a host's drivers, with that directory.
 
     A setting also counts while spark.eventLog.enabled is false, because each job can turn on its event log.
     """
-    if inventory.members(GROUP):
-        yield VARIABLE, str(inventory.get(host, VARIABLE) or "")
-    for entry in effective.driver_settings(inventory, host):
+    if inventory.hosts_in_group(GROUP):
+        yield VARIABLE, str(inventory.host_variable(host, VARIABLE) or "")
+    for entry in effective.effective_driver_settings(inventory, host):
         if entry.name == _DIRECTORY_KEY:
             yield f"{entry.source}, {entry.name}", entry.value or ""
 
 
 def _check_history_server(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems that prevent the history server from reading the event logs of all applications."""
-    servers, hosts = tuple(inventory.members(GROUP)), inventory.spark_hosts()
+    servers, hosts = tuple(inventory.hosts_in_group(GROUP)), inventory.spark_hosts()
     if not servers:
         return
-    place = str(inventory.get(servers[0], VARIABLE) or "").strip()
+    place = str(inventory.host_variable(servers[0], VARIABLE) or "").strip()
     if not place and len(hosts) > 1:
         yield Problem(
             servers,
             VARIABLE,
             "not set",
-            f"Drivers can run on {len(hosts)} hosts ({name_list(hosts)}), and the history server must read all their event logs.",
+            f"Drivers can run on {len(hosts)} hosts ({format_name_list(hosts)}), and the history server must read all their event logs.",
             f"mount a shared directory (such as NFS) on all these hosts and set {VARIABLE}: /mnt/shared/spark-history; or use a "
             f"Hadoop-compatible file system, such as {VARIABLE}: hdfs://host:8020/spark-history.",
         )
@@ -76,13 +76,13 @@ def _check_history_server(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(
             servers,
             VARIABLE,
-            show(VARIABLE, place),
+            format_value(VARIABLE, place),
             "This is neither an absolute path nor a URL.",
             "use a value such as /mnt/shared/spark-history or hdfs://host:8020/spark-history.",
         )
-    for value, where in inventory.by_value("spark_defaults", hosts):
+    for value, where in inventory.group_hosts_by_value("spark_defaults", hosts):
         other = str(value.get(_DIRECTORY_KEY) or "") if isinstance(value, Mapping) else ""
-        if other and _path(other) != _path(place):
+        if other and _normalize_location(other) != _normalize_location(place):
             yield Problem(
                 where,
                 "spark_defaults",
@@ -92,5 +92,5 @@ def _check_history_server(inventory: Inventory) -> Iterator[Problem]:
             )
 
 
-def _path(place: str) -> str:
+def _normalize_location(place: str) -> str:
     return re.sub(r"^file:/+", "/", place.strip()).rstrip("/")

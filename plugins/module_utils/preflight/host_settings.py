@@ -89,49 +89,51 @@ CONCERNED_GROUPS = {
 MEMBER_LISTS = {"zookeeper": GROUPS, "spark_masters": SPARK_GROUPS, "spark_history": _MASTERS}
 
 
-def digests(inventory: Inventory, release: str) -> dict[str, str]:
+def settings_digests_by_host(inventory: Inventory, release: str) -> dict[str, str]:
     """Return each cluster host's digest of the release, its groups, and the variables and member lists that concern it."""
-    scopes = {name: _concerned_groups(name) for name in inventory.specs}
+    scopes = {name: _groups_affected_by_variable(name) for name in inventory.specs}
     result = {}
     for host in inventory.cluster_hosts():
-        groups = {group for group in GROUPS if host in inventory.members(group)}
+        groups = {group for group in GROUPS if host in inventory.hosts_in_group(group)}
         # A template that needs facts has no value yet, so its text is compared.
         values = {**inventory.given[host], **inventory.values[host]}
-        variables = {name: _portable_value(name, values.get(name)) for name, scope in scopes.items() if groups.intersection(scope)}
-        members = {group: sorted(inventory.members(group)) for group, scope in MEMBER_LISTS.items() if groups.intersection(scope)}
-        result[host] = _digest([release, sorted(groups), variables, members])
+        variables = {
+            name: _normalize_value_for_digest(name, values.get(name)) for name, scope in scopes.items() if groups.intersection(scope)
+        }
+        members = {group: sorted(inventory.hosts_in_group(group)) for group, scope in MEMBER_LISTS.items() if groups.intersection(scope)}
+        result[host] = _digest_json_value([release, sorted(groups), variables, members])
     return result
 
 
-def _digest(value: object) -> str:
+def _digest_json_value(value: object) -> str:
     # Keys of different types cannot be sorted, so the first conversion turns all keys into strings.
     normalized = json.loads(json.dumps(value, default=str))
     return hashlib.sha256(json.dumps(normalized, sort_keys=True).encode()).hexdigest()[:16]
 
 
-def _portable_value(variable: str, value: object) -> object:
+def _normalize_value_for_digest(variable: str, value: object) -> object:
     """Return a variable's value without the controller's absolute directories, which differ between operators."""
     if variable in (HEARTBEAT_URL, "spark_catalog_password"):
         return bool(value)  # A user who can read a digest could otherwise test guesses of the secret.
     if variable in (SCHEDULE_HEARTBEATS, NOTIFICATION_URLS):
         return sorted(map(str, value)) if isinstance(value, dict) else []
     if variable == "spark_extra_jars" and isinstance(value, list):
-        return [_portable_entry({"src": entry} if isinstance(entry, str) else entry) for entry in value]
+        return [_strip_source_directory({"src": entry} if isinstance(entry, str) else entry) for entry in value]
     if variable == "python_extra_versions" and isinstance(value, list):
         # The checksum identifies the archive, whose URL may contain a password.
         return [{**entry, "archive": ""} if isinstance(entry, dict) else entry for entry in value]
     if variable == "spark_conf_files" and isinstance(value, dict):
-        return {name: _portable_entry(entry) for name, entry in value.items()}
+        return {name: _strip_source_directory(entry) for name, entry in value.items()}
     return value
 
 
-def _portable_entry(entry: object) -> object:
+def _strip_source_directory(entry: object) -> object:
     if isinstance(entry, dict) and str(entry.get("src")).startswith("/"):
         return {**entry, "src": PurePosixPath(entry["src"]).name}
     return entry
 
 
-def _concerned_groups(variable: str) -> tuple[str, ...]:
+def _groups_affected_by_variable(variable: str) -> tuple[str, ...]:
     if any(fnmatchcase(variable, pattern) for pattern in IGNORED):
         return ()
     return next((groups for pattern, groups in CONCERNED_GROUPS.items() if fnmatchcase(variable, pattern)), ())

@@ -10,27 +10,27 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.launcher_probe import NEEDED_CONTROLLERS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest, NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import has_launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import uses_job_launcher
 
 LIMITS = "spark_job_limits"
 #: The first version with ProtectProc. The launcher's other settings work with system.MIN_SYSTEMD.
 PROTECT_PROC_SYSTEMD = "247"
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_job_limits_setting(inventory: Inventory) -> Iterator[Problem]:
     """Check that limits are on for all masters and workers or for none, and that these hosts use sparkd."""
-    daemons = dict.fromkeys((*inventory.members("spark_masters"), *inventory.members("spark_workers")))
-    limited = {host: None for host in daemons if host in inventory.values and as_bool(inventory.get(host, LIMITS))}
-    if apache := tuple(host for host in limited if inventory.get(host, "spark_daemons") != "sparkd"):
+    daemons = dict.fromkeys((*inventory.hosts_in_group("spark_masters"), *inventory.hosts_in_group("spark_workers")))
+    limited = {host: None for host in daemons if host in inventory.values and as_bool(inventory.host_variable(host, LIMITS))}
+    if apache := tuple(host for host in limited if inventory.host_variable(host, "spark_daemons") != "sparkd"):
         yield Problem(apache, LIMITS, "true", "Only sparkd enforces limits.", "remove the variable, or set spark_daemons: sparkd.")
     elif limited and (others := tuple(host for host in daemons if host in inventory.values and host not in limited)):
         yield Problem(others, LIMITS, "false", "Other masters or workers have limits.", f"set {LIMITS} once, in group_vars/all.")
 
 
-def request(inventory: Inventory, host: str) -> LauncherRequest:
+def build_probe_request(inventory: Inventory, host: str) -> LauncherRequest:
     """Return what `launcher_probe` must inspect on a host. ``code`` has the paths from which the launcher runs as root."""
     get = inventory.values[host].get
-    runs = host in inventory.members("spark_workers") and has_launcher(get)
+    runs = host in inventory.hosts_in_group("spark_workers") and uses_job_launcher(get)
     return {
         "limits": bool(as_bool(get(LIMITS))),
         "users": bool(as_bool(get("spark_separate_users"))),
@@ -38,7 +38,7 @@ def request(inventory: Inventory, host: str) -> LauncherRequest:
     }
 
 
-def evaluate(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
+def check_host_prerequisites(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Return the problems of the probed hosts."""
     for host, probe in probes.items():
         need = needs[host]["launcher"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 
@@ -23,54 +23,56 @@ class Host:
     listens: bool = False  # That daemon is listening.
 
     @property
-    def behind_nat(self) -> bool:
+    def is_behind_nat(self) -> bool:
         """Whether ansible_host is on none of the host's interfaces."""
         return bool(self.ssh_ip and self.own) and self.ssh_ip not in self.own and not self.ssh_ip.startswith("127.")
 
     @property
-    def works(self) -> bool:
+    def can_bind_deployed_address(self) -> bool:
         """Whether services can listen with the deployed /etc/hosts."""
         return self.listens or self.address.lower() in self.deployed.get("bindable", ())
 
 
-def order(masters: Sequence[LayoutFacts]) -> dict[str, str]:
+def deployed_host_order(masters: Sequence[LayoutFacts]) -> dict[str, str]:
     """Return each group's deployed names, separated by spaces. The first master that has a group's names takes precedence."""
     return {group: names for master in reversed(masters) for group, names in master.get("order", {}).items() if names}
 
 
-def addresses(hosts: Sequence[Host], masters: Sequence[LayoutFacts]) -> dict[str, str]:
+def select_host_addresses(hosts: Sequence[Host], masters: Sequence[LayoutFacts]) -> dict[str, str]:
     """Return the IP address of each host that does not use its ansible_host. The address is empty if it is unknown in this run."""
     deployed = dict(entry.rsplit("=", 1) for master in reversed(masters) for entry in master.get("addresses", "").split())
-    cluster_works = any(host.has_daemon and host.works for host in hosts)
-    has_nat = any(host.behind_nat for host in hosts)
+    cluster_works = any(host.has_daemon and host.can_bind_deployed_address for host in hosts)
+    has_nat = any(host.is_behind_nat for host in hosts)
     selected = {}
     for host in hosts:
         address, previous = host.ssh_ip, host.deployed.get("address")
         if host.ssh_ip and not host.own and not host.deployed:
             address = deployed.get(host.name.lower(), "" if has_nat else host.ssh_ip)
         # A failed deployment also leaves ansible_host in /etc/hosts, so the address is kept only if it works.
-        elif host.behind_nat and not (previous == host.ssh_ip and (host.works or (cluster_works and not host.has_daemon))):
+        elif host.is_behind_nat and not (
+            previous == host.ssh_ip and (host.can_bind_deployed_address or (cluster_works and not host.has_daemon))
+        ):
             address = str(previous) if previous in host.own else host.own[0]
         if address != host.ssh_ip:
             selected[host.name] = address
     return selected
 
 
-def notes(hosts: Sequence[Host], selected: Mapping[str, str]) -> list[str]:
+def describe_nat_addresses(hosts: Sequence[Host], selected: Mapping[str, str]) -> list[str]:
     """Return the messages about the hosts whose ansible_host is not their own address."""
-    translated = [host for host in hosts if host.behind_nat]
+    translated = [host for host in hosts if host.is_behind_nat]
     outcomes = {
         "the cluster uses their own addresses": [f"{host.name} ({selected[host.name]})" for host in translated if host.name in selected],
         "the deployed cluster keeps using it": [f"{host.name} ({host.ssh_ip})" for host in translated if host.name not in selected],
     }
     return [
-        f"ansible_host is not an address of these hosts, and {outcome}: {name_list(names)}. To select another address, set cluster_ip."
+        f"ansible_host is not an address of these hosts, and {outcome}: {format_name_list(names)}. To select another address, set cluster_ip."
         for outcome, names in outcomes.items()
         if names
     ]
 
 
-def problems(hosts: Sequence[Host], selected: Mapping[str, str]) -> list[Problem]:
+def check_duplicate_addresses(hosts: Sequence[Host], selected: Mapping[str, str]) -> list[Problem]:
     """Reject an address that was selected for several hosts, as for virtual machines that each have a NAT network of their own."""
     users: dict[str, list[str]] = {}
     for host in hosts:

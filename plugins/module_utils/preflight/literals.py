@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties, to_property_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Problem
 
@@ -42,7 +42,7 @@ class Literal:
         return self.parsed in ("true", "false")
 
 
-def check(variable: str, kind: str, result: Any, literal: Literal) -> Iterator[Problem]:
+def check_unquoted_value(variable: str, kind: str, result: Any, literal: Literal) -> Iterator[Problem]:
     """Report an unquoted value that YAML or INI parsing changes, such as 3.10 becoming 3.1.
 
     ``result`` is the variable's templated value, and ``kind`` is its type.
@@ -55,9 +55,9 @@ def check(variable: str, kind: str, result: Any, literal: Literal) -> Iterator[P
     if not settings:
         return
     if kind in ("int", "float"):
-        yield from _check_number(literal, settings)
+        yield from _check_octal_number(literal, settings)
     else:
-        yield from _check_text(literal, settings, kind)
+        yield from _check_converted_text(literal, settings, kind)
 
 
 def _affected_settings(variable: str, result: Any, literal: Literal) -> dict[str, str]:
@@ -66,34 +66,36 @@ def _affected_settings(variable: str, result: Any, literal: Literal) -> dict[str
         return {".".join(literal.path[1:]) or variable: literal.parsed}
     # A template uses this value, but may transform or discard it. Report only the settings whose final text contains the parsed
     # value. A boolean may be just a condition in the template, so it is reported only if it is the setting's entire value.
-    settings = written(result) if isinstance(result, Mapping) else {variable: text(result)}
+    settings = flatten_properties(result) if isinstance(result, Mapping) else {variable: to_property_text(result)}
     if literal.is_boolean:
         return {name: value for name, value in settings.items() if literal.parsed == value}
     return {name: value for name, value in settings.items() if literal.parsed in value}
 
 
-def _check_number(literal: Literal, settings: Mapping[str, str]) -> Iterator[Problem]:
+def _check_octal_number(literal: Literal, settings: Mapping[str, str]) -> Iterator[Problem]:
     if _LEADING_ZERO.fullmatch(literal.typed) and int(literal.typed.replace("_", "")) != int(literal.parsed):
-        yield _problem(literal, _must_mask(literal, settings), "remove the leading zero, which makes the number octal.", warning=False)
+        yield _unquoted_value_problem(
+            literal, _must_mask_value(literal, settings), "remove the leading zero, which makes the number octal.", warning=False
+        )
 
 
-def _check_text(literal: Literal, settings: Mapping[str, str], kind: str) -> Iterator[Problem]:
+def _check_converted_text(literal: Literal, settings: Mapping[str, str], kind: str) -> Iterator[Problem]:
     changes_secret = any(is_secret(name, literal.typed) for name in settings)
-    if not changes_secret and all(_is_equivalent(name, literal) for name in settings):
+    if not changes_secret and all(_keeps_meaning_when_parsed(name, literal) for name in settings):
         return
     is_part_of_secret = literal.referenced and any(is_secret(name, value) for name, value in settings.items())
-    secret = _must_mask(literal, settings) or is_part_of_secret
+    secret = _must_mask_value(literal, settings) or is_part_of_secret
     same_meaning = literal.is_boolean or bool(_DECIMAL.fullmatch(literal.typed))
     changes_version = any("version" in name.lower() for name in settings)
     warning = same_meaning and kind == "dict" and not changes_secret and not changes_version
-    yield _problem(literal, secret, _quote(literal, secret), warning=warning)
+    yield _unquoted_value_problem(literal, secret, _quoting_advice(literal, secret), warning=warning)
 
 
-def _must_mask(literal: Literal, settings: Mapping[str, str]) -> bool:
+def _must_mask_value(literal: Literal, settings: Mapping[str, str]) -> bool:
     return literal.encrypted or any(is_secret(name, literal.typed) for name in (*settings, ".".join(literal.path)))
 
 
-def _is_equivalent(name: str, literal: Literal) -> bool:
+def _keeps_meaning_when_parsed(name: str, literal: Literal) -> bool:
     """Return whether the parsed value means the same as the text that the user typed, such as true for yes, or 0.6 for 0.60."""
     if literal.is_boolean:
         of_spark = name.startswith("spark.") and "Env." not in name
@@ -101,13 +103,13 @@ def _is_equivalent(name: str, literal: Literal) -> bool:
     return bool(_DECIMAL.fullmatch(literal.typed) and _QUANTITY.search(name))
 
 
-def _quote(literal: Literal, secret: bool) -> str:
+def _quoting_advice(literal: Literal, secret: bool) -> str:
     quoted = '"..."' if secret else f'"{literal.typed}"'
     host_line = f" (on a host's line: '{quoted}')" if literal.ini else ""
     return f"put the value in quotes: {quoted}{host_line}." + ("" if secret else f" If you mean {literal.parsed}, write that.")
 
 
-def _problem(literal: Literal, secret: bool, fix: str, *, warning: bool) -> Problem:
+def _unquoted_value_problem(literal: Literal, secret: bool, fix: str, *, warning: bool) -> Problem:
     result = "different text" if secret else literal.parsed
     problem = f"Ansible converts this unquoted value in {literal.location}, so {result} would be written."
     return Problem((), ", ".join(literal.path), NOT_SHOWN if secret else literal.typed, problem, fix, warning)

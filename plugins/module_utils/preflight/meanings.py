@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import OBSOLETE, UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.texts import options_problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.texts import java_options_problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import TIME_UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.byte_sizes import SIZE_UNITS
 
@@ -43,80 +43,90 @@ _SEPARATORS = {":": "colons", " ": "spaces", ",": "commas"}
 Trouble = tuple[str, str]
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_setting_values(inventory: Inventory) -> Iterator[Problem]:
     """Yield at most one problem for each setting."""
-    yield from _check_entries(inventory)
-    yield from _check_quantities(inventory)
+    yield from _check_properties_and_environment(inventory)
+    yield from _check_sizes_and_durations(inventory)
     yield from _check_zookeeper_options(inventory)
 
 
-def _collect_entries(inventory: Inventory) -> dict[owned.Entry, list[str]]:
+def _collect_settings(inventory: Inventory) -> dict[owned.Entry, list[str]]:
     """Return each configured property and environment variable with its hosts."""
     found: dict[owned.Entry, list[str]] = {}
     for variable in PROPERTY_VARIABLES:
-        for value, hosts in inventory.by_value(variable, inventory.spark_hosts()):
-            for name, text in written(value).items() if isinstance(value, Mapping) else ():
+        for value, hosts in inventory.group_hosts_by_value(variable, inventory.spark_hosts()):
+            for name, text in flatten_properties(value).items() if isinstance(value, Mapping) else ():
                 found.setdefault(owned.Entry(name, text, variable), []).extend(hosts)
     for host in inventory.spark_hosts():
-        for entry in dict.fromkeys(owned.environment(inventory, host)):
+        for entry in dict.fromkeys(owned.environment_settings(inventory, host)):
             found.setdefault(entry, []).append(host)
     return found
 
 
-def _check_entries(inventory: Inventory) -> Iterator[Problem]:
-    for entry, same in _collect_entries(inventory).items():
-        if entry.value != "" and (trouble := _obsolete(entry.name) or _value(entry.name, (entry.value or "").strip())):
-            shown = show(entry.name, entry.value) if entry.value else ""
-            yield Problem(tuple(same), f"{entry.source}, {entry.name}", shown, *trouble, warning=not _deletes_logs(entry.name, entry.value))
+def _check_properties_and_environment(inventory: Inventory) -> Iterator[Problem]:
+    for entry, same in _collect_settings(inventory).items():
+        if entry.value != "" and (
+            trouble := _obsolete_setting_problem(entry.name) or _setting_value_problem(entry.name, (entry.value or "").strip())
+        ):
+            shown = format_value(entry.name, entry.value) if entry.value else ""
+            yield Problem(
+                tuple(same),
+                f"{entry.source}, {entry.name}",
+                shown,
+                *trouble,
+                warning=not _is_retention_without_unit(entry.name, entry.value),
+            )
 
 
-def _check_quantities(inventory: Inventory) -> Iterator[Problem]:
+def _check_sizes_and_durations(inventory: Inventory) -> Iterator[Problem]:
     for variable, like in _LIKE.items():
-        for value, hosts in inventory.by_value(variable, inventory.spark_hosts()):
+        for value, hosts in inventory.group_hosts_by_value(variable, inventory.spark_hosts()):
             # Log4j and systemd have their own syntax for units, so only a plain number is checked for them.
-            if (str(value).isdecimal() or (value and variable == "spark_history_max_age")) and (trouble := _quantity(like, str(value))):
-                yield Problem(hosts, variable, show(variable, value), *trouble, warning=not _deletes_logs(like, value))
+            if (str(value).isdecimal() or (value and variable == "spark_history_max_age")) and (
+                trouble := _size_or_duration_problem(like, str(value))
+            ):
+                yield Problem(hosts, variable, format_value(variable, value), *trouble, warning=not _is_retention_without_unit(like, value))
 
 
-def _deletes_logs(name: str, implausible_value: object) -> bool:
+def _is_retention_without_unit(name: str, implausible_value: object) -> bool:
     """Return whether a value is a retention time without a unit."""
     return name in _RETENTIONS and str(implausible_value).strip().isdecimal()
 
 
 def _check_zookeeper_options(inventory: Inventory) -> Iterator[Problem]:
-    for value, hosts in inventory.by_value("zookeeper_java_opts", inventory.ensemble()):
-        if trouble := _java_options(" ".join(map(str, value)) if isinstance(value, list) else str(value or "")):
+    for value, hosts in inventory.group_hosts_by_value("zookeeper_java_opts", inventory.zookeeper_hosts()):
+        if trouble := _java_options_problem(" ".join(map(str, value)) if isinstance(value, list) else str(value or "")):
             yield Problem(hosts, "zookeeper_java_opts", "", *trouble, warning=True)
 
 
-def _obsolete(name: str) -> Trouble | None:
+def _obsolete_setting_problem(name: str) -> Trouble | None:
     if (instead := OBSOLETE.get("spark.akka.*" if name.startswith("spark.akka.") else name)) is None:
         return None
     return "The supported versions of Spark do not use this setting.", f"set {instead} instead." if instead else "remove the setting."
 
 
-def _value(name: str, value: str) -> Trouble | None:
+def _setting_value_problem(name: str, value: str) -> Trouble | None:
     if not value or "${" in value:  # Spark substitutes such references when an application starts.
         return None
     if _JAVA_OPTIONS.search(name):
-        if problem := options_problem(value):
+        if problem := java_options_problem(value):
             return problem, 'write the options as a YAML list, or quote each option that contains a space: "-Dname=a b".'
-        return _java_options(value)
+        return _java_options_problem(value)
     if _SEARCH_PATHS.search(name):
-        return _search_path(name, value)
+        return _search_path_problem(name, value)
     if _COMMA_LISTS.fullmatch(name) and re.search(r"\.(jar|py|zip)[:;\s]|^/[^,:]*[:;\s]+/", value):
-        return _wrong_separator(",")
-    return _quantity(name, value)
+        return _wrong_separator_problem(",")
+    return _size_or_duration_problem(name, value)
 
 
-def _wrong_separator(wanted: str) -> Trouble:
+def _wrong_separator_problem(wanted: str) -> Trouble:
     problem = f"The entries of this list must be separated by {_SEPARATORS[wanted]} only, so this value would not be split as intended."
     return problem, f"separate the entries with {wanted!r}, or write them as a YAML list."
 
 
-def _search_path(name: str, value: str) -> Trouble | None:
+def _search_path_problem(name: str, value: str) -> Trouble | None:
     if re.search(r"[,;\n]|\s[:/]|:\s", value):
-        return _wrong_separator(":")
+        return _wrong_separator_problem(":")
     if "classpath" in name.lower() and re.search(r"\*[^:]|[^/:]\*", value):
         return "Java expands * only if it is the whole file name, so it would not find these jars.", "write DIRECTORY/*, or list each jar."
     if re.search(r"(^|:)(https?|hdfs|s3[an]?|gs|abfss?)://", value):
@@ -124,10 +134,10 @@ def _search_path(name: str, value: str) -> Trouble | None:
     return None
 
 
-def _java_options(value: str) -> Trouble | None:
+def _java_options_problem(value: str) -> Trouble | None:
     """Check JVM options. The message quotes no value of a -D option, which may be a password."""
     if re.search(r",\s*-(X|D|-add-|javaagent|verbose)", value):
-        return _wrong_separator(" ")
+        return _wrong_separator_problem(" ")
     if match := _REMOVED_OPTION.search(value):
         return f"Java 17 and later lack the option {match[1]}, so Java would ignore it or fail to start.", "remove the option."
     for match in re.finditer(r"(?<!\S)-X(?:ms|mx|mn|ss)(\S*)", value):
@@ -136,7 +146,7 @@ def _java_options(value: str) -> Trouble | None:
     return None
 
 
-def _quantity(name: str, value: str) -> Trouble | None:
+def _size_or_duration_problem(name: str, value: str) -> Trouble | None:
     """Check a size or a duration. A number without a unit is reported only if it is implausible in the setting's default unit."""
     if name not in UNITS:
         return None

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import access_advice
@@ -15,7 +15,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost, measured_facts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import changes_id, duplicate_ids, stored_id
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import (
+    conflicts_with_stored_id,
+    find_duplicate_ids,
+    parse_myid,
+)
 
 #: Default minimum memory of a host in MiB.
 MEMORY_SPARKD_MB = 512
@@ -32,7 +36,7 @@ class Limits:
     python: tuple[int, int] = (3, 11)
 
 
-def judge(
+def check_host_measurements(
     needs: NeedsByHost,
     measured: ProbesByHost,
     limits: Limits,
@@ -48,7 +52,7 @@ def judge(
         if "facts" not in result:
             # A host without Python has no facts, only the "survey" that a shell script collected. That is not a failure unless the result
             # has an error ("trouble"). system.py checks such hosts.
-            found += [_probe_failure(host, result)] if "trouble" in result or "survey" not in result else []
+            found += [_probe_failure_problem(host, result)] if "trouble" in result or "survey" not in result else []
             continue
         need = needs.get(host)
         facts = result["facts"]
@@ -58,37 +62,37 @@ def judge(
             fix = "correct zookeeper_external, or change the configuration of that ensemble."
             found.append(Problem((host,), "zookeeper_external", need["external"], result["external_error"], fix))
         found += [
-            *_basics(host, facts, limits),
-            *_space(host, need, facts, limits),
-            *_clock(host, result, limits),
-            *_ports(host, need, facts),
-            *_names(host, need, facts),
-            *_java(host, need, facts, lines),
-            *_sparkd(host, need, facts),
-            *_programs(host, need, facts),
+            *_check_root_systemd_and_python(host, facts, limits),
+            *_check_memory_and_disk_space(host, need, facts, limits),
+            *_check_clock_skew(host, result, limits),
+            *_check_ports_are_free(host, need, facts),
+            *_check_name_resolution(host, need, facts),
+            *_check_java_home(host, need, facts, lines),
+            *_check_sparkd_platform(host, need, facts),
+            *_check_programs_and_tmp_dir(host, need, facts),
         ]
-    found += _ids(needs, measured)
-    found += _kinds(needs, measured)
+    found += _check_zookeeper_ids(needs, measured)
+    found += _check_daemon_implementation(needs, measured)
     return found
 
 
-def probe_failures(measured: ProbesByHost) -> list[Problem]:
+def probe_failure_problems(measured: ProbesByHost) -> list[Problem]:
     """Return a problem for each host whose probe failed."""
-    return [_probe_failure(host, result) for host, result in measured.items() if "trouble" in result]
+    return [_probe_failure_problem(host, result) for host, result in measured.items() if "trouble" in result]
 
 
-def switches_daemons(needs: NeedsByHost, measured: ProbesByHost) -> bool:
+def changes_daemon_implementation(needs: NeedsByHost, measured: ProbesByHost) -> bool:
     """Return whether the run would replace one daemon implementation with the other."""
-    return any(need["migrating"] for need in needs.values()) or any(_kinds(needs, measured))
+    return any(need["migrating"] for need in needs.values()) or any(_check_daemon_implementation(needs, measured))
 
 
-def _probe_failure(host: str, result: HostResult) -> Problem:
+def _probe_failure_problem(host: str, result: HostResult) -> Problem:
     """Return the reason why a host's probe failed, with a matching fix."""
     trouble = str(result.get("trouble", "no answer"))
     low = trouble.lower()
     if result.get("python_failed"):
         return Problem((host,), "Python", "not installed", trouble, "correct the cause, and run the playbook again.")
-    access_fix = access_advice.fix_for(trouble)
+    access_fix = access_advice.suggest_login_fix(trouble)
     if access_fix:
         fix = access_fix
     elif result.get("unreached"):
@@ -103,7 +107,7 @@ def _probe_failure(host: str, result: HostResult) -> Problem:
     return Problem((host,), what, "", trouble, fix)
 
 
-def _basics(host: str, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
+def _check_root_systemd_and_python(host: str, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
     """Check root access, systemd and the Python version."""
     if not facts["root"]:
         yield Problem(
@@ -123,7 +127,7 @@ def _basics(host: str, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
         )
 
 
-def _space(host: str, need: Requirements, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
+def _check_memory_and_disk_space(host: str, need: Requirements, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
     """Check the memory, and the free space of each file system."""
     memory_mb = limits.memory_mb or (MEMORY_SPARKD_MB if need["sparkd_python"] else MEMORY_JVM_MB)
     if facts["memory_mb"] < memory_mb:
@@ -143,7 +147,7 @@ def _space(host: str, need: Requirements, facts: HostFacts, limits: Limits) -> I
                 (host,),
                 "preflight_min_disk_mb",
                 str(limits.disk_mb),
-                f"Only {disks[0]['free_mb']} MiB are free for {name_list([disk['path'] for disk in disks])}.",
+                f"Only {disks[0]['free_mb']} MiB are free for {format_name_list([disk['path'] for disk in disks])}.",
                 "free up disk space, move the directories (spark_install_root, spark_state_dir, ...), or lower preflight_min_disk_mb.",
             )
 
@@ -159,7 +163,7 @@ def clock_skew(between: Sequence[float], host_time: float) -> float:
     return max(0.0, host_time - after)
 
 
-def _clock(host: str, result: HostResult, limits: Limits) -> Iterator[Problem]:
+def _check_clock_skew(host: str, result: HostResult, limits: Limits) -> Iterator[Problem]:
     skew = clock_skew(result["between"], result["facts"]["time"])
     if abs(skew) > limits.clock_skew_s:
         yield Problem(
@@ -171,7 +175,7 @@ def _clock(host: str, result: HostResult, limits: Limits) -> Iterator[Problem]:
         )
 
 
-def _ports(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
+def _check_ports_are_free(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Find required ports that are held by a process outside the project's units."""
     for entry in need["ports"]:
         holder = facts["ports"].get(str(entry["port"]))
@@ -190,7 +194,7 @@ def _ports(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]
         )
 
 
-def _names(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
+def _check_name_resolution(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Find peer names that resolve wrongly or not at all. This applies only if the roles do not manage /etc/hosts."""
     for name, address in need["names"].items():
         found = facts["names"].get(name, [])
@@ -198,12 +202,14 @@ def _names(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]
         if not found:
             yield Problem((host,), "cluster_address", name, "The host cannot resolve this peer name.", fix)
         elif any(item.startswith("127.") for item in found):
-            yield Problem((host,), "cluster_address", name, f"This peer name resolves to loopback ({name_list(found)}).", fix)
+            yield Problem((host,), "cluster_address", name, f"This peer name resolves to loopback ({format_name_list(found)}).", fix)
         elif address and address not in found:
-            yield Problem((host,), "cluster_address", name, f"The name resolves to {name_list(found)}, not to cluster_ip {address}.", fix)
+            yield Problem(
+                (host,), "cluster_address", name, f"The name resolves to {format_name_list(found)}, not to cluster_ip {address}.", fix
+            )
 
 
-def _java(
+def _check_java_home(
     host: str,
     need: Requirements,
     facts: HostFacts,
@@ -237,7 +243,7 @@ def _java(
             )
 
 
-def _sparkd(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
+def _check_sparkd_platform(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Check that sparkd supports the host's Python version and architecture."""
     path, version = need["sparkd_python"], facts["sparkd_python"]
     if not path:
@@ -249,7 +255,7 @@ def _sparkd(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem
             (host,),
             "sparkd_python",
             path,
-            f"The interpreter is {'missing' if version in ('', 'missing') else f'Python {version}'}; sparkd supports {name_list(PYTHONS)}.",
+            f"The interpreter is {'missing' if version in ('', 'missing') else f'Python {version}'}; sparkd supports {format_name_list(PYTHONS)}.",
             f"remove sparkd_python, so that the roles find or install a supported Python{or_apache}.",
         )
     if facts["machine"] not in MACHINES:
@@ -257,12 +263,12 @@ def _sparkd(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem
             (host,),
             "spark_daemons",
             "sparkd",
-            f"The host's architecture is {facts['machine']}, but sparkd's pinned packages support only {name_list(MACHINES)}.",
+            f"The host's architecture is {facts['machine']}, but sparkd's pinned packages support only {format_name_list(MACHINES)}.",
             f"use another host{or_apache}.",
         )
 
 
-def _programs(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
+def _check_programs_and_tmp_dir(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Check that the required programs exist, and that Java can load libraries from the temporary directory."""
     found = facts["programs"]
     for name, variable in need["programs"].items():
@@ -286,13 +292,13 @@ def _programs(host: str, need: Requirements, facts: HostFacts) -> Iterator[Probl
         )
 
 
-def _ids(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
+def _check_zookeeper_ids(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
     """Find ZooKeeper server ids that differ from the stored id, or that two hosts share."""
-    kept = {host: stored_id(result["facts"]["myid"] or "") for host, result in measured.items() if "facts" in result}
+    kept = {host: parse_myid(result["facts"]["myid"] or "") for host, result in measured.items() if "facts" in result}
     ids: dict[str, int] = {}
     for host, need in needs.items():
         asked, has = need["myid"], kept.get(host)
-        if changes_id(asked, has):
+        if conflicts_with_stored_id(asked, has):
             yield Problem(
                 (host,),
                 "zookeeper_myid",
@@ -303,18 +309,18 @@ def _ids(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
         final = asked or has
         if final and need["myid_file"]:
             ids[host] = final
-    for number, hosts in duplicate_ids(ids).items():
+    for number, hosts in find_duplicate_ids(ids).items():
         if not all(needs[host]["myid"] for host in hosts):
             yield Problem(
                 tuple(hosts),
                 "zookeeper_myid",
                 str(number),
-                f"{name_list(hosts)} have the same server id (stored in myid or set in the inventory).",
+                f"{format_name_list(hosts)} have the same server id (stored in myid or set in the inventory).",
                 "set a different zookeeper_myid for the host that joined last.",
             )
 
 
-def _kinds(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
+def _check_daemon_implementation(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
     """Warn if the running daemon implementation differs from spark_daemons, because the run would replace it."""
     hosts: dict[tuple[str, str], list[str]] = {}
     for host, facts in measured_facts(measured).items():

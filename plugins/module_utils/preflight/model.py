@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
 
@@ -85,43 +85,49 @@ class Inventory:
     referenced: Collection[str] = ()
 
     @property
-    def hosts(self) -> list[str]:
+    def host_names(self) -> list[str]:
         """The hosts whose variables were read, in inventory order."""
         return list(self.values)
 
-    def without(self, prefix: str) -> Inventory:
+    def drop_variables_with_prefix(self, prefix: str) -> Inventory:
         """Return a copy without the variables that have this prefix."""
 
-        def kept(variables: Mapping[str, Any]) -> dict[str, Any]:
+        def filter_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
             return {name: value for name, value in variables.items() if not name.startswith(prefix)}
 
-        def everywhere(hosts: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
-            return {host: kept(variables) for host, variables in hosts.items()}
+        def filter_variables_by_host(hosts: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
+            return {host: filter_variables(variables) for host, variables in hosts.items()}
 
         return dataclasses.replace(
-            self, specs=kept(self.specs), values=everywhere(self.values), given=everywhere(self.given), broken=everywhere(self.broken)
+            self,
+            specs=filter_variables(self.specs),
+            values=filter_variables_by_host(self.values),
+            given=filter_variables_by_host(self.given),
+            broken=filter_variables_by_host(self.broken),
         )
 
     # The rules test group membership for every host. These lists are cached to avoid rebuilding them for each test.
     @cached_property
-    def _members(self) -> dict[str, HostList]:
+    def _hosts_by_group(self) -> dict[str, HostList]:
         return {group: HostList(hosts) for group, hosts in self.groups.items()}
 
     @cached_property
     def _cluster_hosts(self) -> HostList:
-        return HostList(host for host in self.values if any(host in self.members(group) for group in KNOWN_GROUPS))
+        return HostList(host for host in self.values if any(host in self.hosts_in_group(group) for group in KNOWN_GROUPS))
 
     @cached_property
     def _spark_hosts(self) -> HostList:
-        return HostList(host for host in self.values if any(host in self.members(group) for group in service_definitions.SPARK_GROUPS))
+        return HostList(
+            host for host in self.values if any(host in self.hosts_in_group(group) for group in service_definitions.SPARK_GROUPS)
+        )
 
     @cached_property
-    def _ensemble(self) -> list[str]:
-        return [] if any(self.values[host].get("zookeeper_external") for host in self._cluster_hosts) else self.members("zookeeper")
+    def _zookeeper_hosts(self) -> list[str]:
+        return [] if any(self.values[host].get("zookeeper_external") for host in self._cluster_hosts) else self.hosts_in_group("zookeeper")
 
-    def members(self, group: str) -> list[str]:
+    def hosts_in_group(self, group: str) -> list[str]:
         """Return the hosts of a group, or an empty list if the group does not exist."""
-        return self._members.get(group, [])
+        return self._hosts_by_group.get(group, [])
 
     def cluster_hosts(self) -> list[str]:
         """Return the hosts that are in one of the known groups."""
@@ -131,20 +137,22 @@ class Inventory:
         """Return the hosts on which Spark is installed."""
         return self._spark_hosts
 
-    def ensemble(self) -> list[str]:
+    def zookeeper_hosts(self) -> list[str]:
         """Return the ZooKeeper hosts that this project manages. There are none with an external ensemble."""
-        return self._ensemble
+        return self._zookeeper_hosts
 
-    def services(self, host: str) -> list[service_definitions.Service]:
+    def host_services(self, host: str) -> list[service_definitions.Service]:
         """Return the services of a host's groups."""
-        members = {group: self.members(group) for group in service_definitions.SERVICE_GROUPS} | {"zookeeper": self.ensemble()}
+        members = {group: self.hosts_in_group(group) for group in service_definitions.SERVICE_GROUPS} | {
+            "zookeeper": self.zookeeper_hosts()
+        }
         return [service for service in service_definitions.SERVICES.values() if host in members[service.group]]
 
-    def get(self, host: str, variable: str, default: Any = None) -> Any:
+    def host_variable(self, host: str, variable: str, default: Any = None) -> Any:
         """Return a host's effective value."""
         return self.values.get(host, {}).get(variable, default)
 
-    def by_value(self, variable: str, hosts: Iterable[str]) -> list[tuple[Any, tuple[str, ...]]]:
+    def group_hosts_by_value(self, variable: str, hosts: Iterable[str]) -> list[tuple[Any, tuple[str, ...]]]:
         """Return (value, hosts that have it) for a variable, in order of first occurrence. Hosts without it are omitted."""
         found: dict[str, tuple[Any, list[str]]] = {}
         previous: Any = _UNSET
@@ -159,9 +167,9 @@ class Inventory:
         return [(value, tuple(names)) for value, names in found.values()]
 
 
-def show(variable: str, value: Any) -> str:
+def format_value(variable: str, value: Any) -> str:
     """Format a value for a message as truncated JSON. Secrets are hidden."""
-    if meant_by(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS, NOTIFICATION_URLS]):
+    if correct_typo(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS, NOTIFICATION_URLS]):
         return NOT_SHOWN
     try:
         text = json.dumps(value, ensure_ascii=False)
@@ -173,11 +181,11 @@ def show(variable: str, value: Any) -> str:
     return text if len(text) <= 100 else f"{text[:97]}..."
 
 
-def masked(problem: Problem, secrets: Collection[str]) -> Problem:
+def mask_secrets(problem: Problem, secrets: Collection[str]) -> Problem:
     """Return a copy of the problem with each secret hidden, including escaped or truncated forms of the secret."""
     forms = {form for secret in secrets for form in (secret, json.dumps(secret, ensure_ascii=False)[1:-1], repr(secret)[1:-1]) if form}
 
-    def without(text: str) -> str:
+    def mask_text(text: str) -> str:
         for form in sorted(forms, key=len, reverse=True):
             # A short secret such as "spark" may also occur inside names. Replace secrets of 4 to 6 characters only as whole words, and
             # leave shorter secrets in place.
@@ -186,43 +194,49 @@ def masked(problem: Problem, secrets: Collection[str]) -> Problem:
         return text
 
     truncated = problem.value.endswith("...") and any(form[:4] in problem.value for form in forms)
-    value = NOT_SHOWN if truncated or problem.value.strip('"') in forms else without(problem.value)
-    return dataclasses.replace(problem, value=value, problem=without(problem.problem), fix=without(problem.fix))
+    value = NOT_SHOWN if truncated or problem.value.strip('"') in forms else mask_text(problem.value)
+    return dataclasses.replace(problem, value=value, problem=mask_text(problem.problem), fix=mask_text(problem.fix))
 
 
-def nearest(name: str, known: Iterable[str], cutoff: float = 0.6) -> str | None:
+def find_most_similar_name(name: str, known: Iterable[str], cutoff: float = 0.6) -> str | None:
     """Return the known name most similar to ``name``, or None if none is similar enough."""
     matches = difflib.get_close_matches(name, sorted(set(known)), n=1, cutoff=cutoff)
     return matches[0] if matches else None
 
 
-def meant_by(name: str, known: Collection[str]) -> str | None:
+def correct_typo(name: str, known: Collection[str]) -> str | None:
     """Return the known name of which ``name`` is a typo: up to two wrong, missing, extra or swapped letters."""
     if name in known:
         return name
-    near = [(distance, other) for other in known if (distance := _edit_distance(name, other)) <= MAX_EDITS and not _other_word(name, other)]
+    near = [
+        (distance, other)
+        for other in known
+        if (distance := _edit_distance(name, other)) <= MAX_EDITS and not _has_different_word(name, other)
+    ]
     return min(near)[1] if near else None
 
 
-def abbreviated(name: str, known: Collection[str]) -> str | None:
+def expand_abbreviated_name(name: str, known: Collection[str]) -> str | None:
     """Return the shortest known name that ``name`` abbreviates, as zookeeper_port or spark_worker_mem do."""
 
-    def inside(other: str) -> bool:
+    def matches_abbreviation(other: str) -> bool:
         rest = iter(other.split("_"))
         return all(
             any(min(len(word), len(theirs)) > 1 and (word in theirs or theirs in word) for theirs in rest) for word in name.split("_")
         )
 
-    return min(filter(inside, known), key=len, default=None)
+    return min(filter(matches_abbreviation, known), key=len, default=None)
 
 
-def _other_word(one: str, other: str) -> bool:
+def _has_different_word(one: str, other: str) -> bool:
     """Return whether two names contain different words and not just a typo. An example is cluster_id and cluster_ip."""
     mine, theirs = one.split("_"), other.split("_")
-    return len(mine) == len(theirs) and any(_edit_distance(a, b) > _allowed(a, b) for a, b in zip(mine, theirs, strict=True) if a != b)
+    return len(mine) == len(theirs) and any(
+        _edit_distance(a, b) > _allowed_edit_distance(a, b) for a, b in zip(mine, theirs, strict=True) if a != b
+    )
 
 
-def _allowed(one: str, other: str) -> int:
+def _allowed_edit_distance(one: str, other: str) -> int:
     """Return the edit distance allowed within one word."""
     if len(one) == len(other) < 3:
         return int(sorted(one) == sorted(other))
@@ -248,12 +262,12 @@ def _edit_distance(one: str, other: str) -> int:
     return last[-1]
 
 
-def report(problems: Sequence[Problem], everyone: Sequence[str], what: str) -> str:
+def format_problems(problems: Sequence[Problem], everyone: Sequence[str], what: str) -> str:
     """Format all problems as a numbered list. ``what`` is their location, such as "in the inventory"."""
     count = "1 problem" if len(problems) == 1 else f"{len(problems)} problems"
     lines = [f"{count} {what}; nothing was changed.", ""]
     for number, item in enumerate(problems, 1):
-        where = "all hosts" if len(everyone) > 1 and set(item.hosts) == set(everyone) else name_list(item.hosts)
+        where = "all hosts" if len(everyone) > 1 and set(item.hosts) == set(everyone) else format_name_list(item.hosts)
         head = f"{item.variable}: {item.value}" if item.value else item.variable
         lines.append(f"{number}. {head}" + (f"  ({where})" if where else ""))
         lines.append(f"   {item.problem}")

@@ -40,28 +40,28 @@ class Link(NamedTuple):
 Nodes = Mapping[str, Node]
 
 
-def tested_port(ports: str) -> int:
+def representative_port(ports: str) -> int:
     """Return the port that represents a range. Applications use the last port last, and a rule for only the first port omits it."""
     return int(ports.rpartition("-")[2])
 
 
-def is_copy(name: str, record: str) -> bool:
+def is_record_of_another_host(name: str, record: str) -> bool:
     """Return whether a record belongs to another host, from whose image this host was created."""
     return bool(record) and record.rpartition(" ")[0] != name
 
 
-def plan(nodes: Nodes) -> dict[str, tuple[str, list[Link]]]:
+def plan_network_tests(nodes: Nodes) -> dict[str, tuple[str, list[Link]]]:
     """Return the new record and the links of each host that needs a test. The record is empty if the test is incomplete."""
     peers = _Peers(nodes)
     tests = {}
     for name, node in nodes.items():
-        record = _compute_record(node, peers.control)
+        record = _compute_test_fingerprint(node, peers.control)
         if not node.present or node.record in (None, record):
             continue
         links = []
-        for peer in peers.select(node):
-            links += _links(node, peer) + _links(peer, node)
-        tests[name] = (record if peers.are_complete(node) else "", links)
+        for peer in peers.select_peers(node):
+            links += _required_connections(node, peer) + _required_connections(peer, node)
+        tests[name] = (record if peers.are_all_peers_present(node) else "", links)
     return tests
 
 
@@ -75,44 +75,44 @@ class _Peers:
         self._available = [name for name in self._workers if nodes[name].present]
         self._deployed = [name for name in self._available if not nodes[name].new]
 
-    def select(self, node: Node) -> list[Node]:
+    def select_peers(self, node: Node) -> list[Node]:
         """Return a host's peers that take part in this run."""
         peers = [peer for peer in self.control if peer.present and peer is not node]
         # New workers may reach each other although the deployed workers block them.
-        worker = _next(self._deployed, node.name) or _next(self._available, node.name)
+        worker = _next_name_in_ring(self._deployed, node.name) or _next_name_in_ring(self._available, node.name)
         if worker:
             peers.append(self._nodes[worker])
         return peers
 
-    def are_complete(self, node: Node) -> bool:
+    def are_all_peers_present(self, node: Node) -> bool:
         """Return whether this run includes all peers that a host's test needs."""
-        lacks_worker = _next(self._workers, node.name) and not _next(self._available, node.name)
+        lacks_worker = _next_name_in_ring(self._workers, node.name) and not _next_name_in_ring(self._available, node.name)
         return all(peer.present for peer in self.control) and not lacks_worker
 
 
-def _compute_record(node: Node, control: Sequence[Node]) -> str:
+def _compute_test_fingerprint(node: Node, control: Sequence[Node]) -> str:
     # The record omits the other worker, so that adding a worker repeats no test of the existing hosts.
     inputs = [(each.ip, sorted(each.kinds), sorted(each.ports.items())) for each in (node, *control)]
     return f"{node.name} {hashlib.sha256(repr(inputs).encode()).hexdigest()}"
 
 
-def _next(names: Sequence[str], name: str) -> str:
+def _next_name_in_ring(names: Sequence[str], name: str) -> str:
     """Return the successor of ``name`` in a sorted ring, or "" if the ring has no other name."""
     found = names[bisect.bisect(names, name) % len(names)] if names else ""
     return "" if found == name else found
 
 
-def _links(source: Node, destination: Node) -> list[Link]:
+def _required_connections(source: Node, destination: Node) -> list[Link]:
     return [Link(source.name, destination.name, ports) for ports, kind in destination.ports.items() if kind in source.kinds]
 
 
-def outcomes(nodes: Nodes, links: Iterable[Link], results: Mapping[str, Mapping[str, Any]]) -> dict[Link, str]:
+def connection_errors(nodes: Nodes, links: Iterable[Link], results: Mapping[str, Mapping[str, Any]]) -> dict[Link, str]:
     """Return each tested link's error, or "" if it passed. ``results`` has the merged results of each host's steps."""
     found = {}
     for link in links:
         source, destination = results.get(link.source, {}), results.get(link.destination, {})
         if "errors" in source and destination.get("stopped"):
-            port = tested_port(link.ports)
+            port = representative_port(link.ports)
             error = source["errors"].get(f"{nodes[link.destination].ip}:{port}", "")
             found[link] = error if tcp_probe.is_blocked(error, is_listening=port not in destination["closed"]) else ""
     return found

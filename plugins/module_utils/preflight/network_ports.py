@@ -28,21 +28,25 @@ PROXIED_PORTS = ("spark_worker_webui_port", "spark_history_port")
 _SERVICE_SOURCES = {port.variable: port.sources for service in catalogue.SERVICES.values() for port in service.ports}
 
 
-def request(inventory: Inventory, host: str) -> NetworkRequest:
+def required_ports(inventory: Inventory, host: str) -> NetworkRequest:
     """Return the keys of SOURCES that include a host, the key for each of its ports and port ranges, and its ports for clients."""
     get = inventory.values[host].get
-    groups = {group for group in catalogue.GROUPS if host in (inventory.ensemble() if group == "zookeeper" else inventory.members(group))}
-    needs = _without_ssh(groups, get)
+    groups = {
+        group
+        for group in catalogue.GROUPS
+        if host in (inventory.zookeeper_hosts() if group == "zookeeper" else inventory.hosts_in_group(group))
+    }
+    needs = _required_ports_without_ssh(groups, get)
     if "spark" in needs["kinds"] and as_bool(get("ssh_trust_enabled")) and as_bool(get("ssh_trust_verify")):
         needs["ports"][str(as_int(get("ssh_trust_port")) or as_int(get("ansible_port")) or 22)] = "spark"
     return needs
 
 
-def status_request(groups: Collection[str], get: catalogue.Get) -> dict[str, Any]:
-    """Return the same as `request` for the status, and the ports that a failover needs. The services do not need ssh."""
+def required_ports_for_status(groups: Collection[str], get: catalogue.Get) -> dict[str, Any]:
+    """Return the same as `required_ports` for the status, and the ports that a failover needs. The services do not need ssh."""
     groups = [group for group in groups if group != "zookeeper" or not get("zookeeper_external")]
-    needs = _without_ssh(groups, get)
-    failover_ports = [str(number) for number, port, _ in catalogue.listeners(groups, get) if port.failover]
+    needs = _required_ports_without_ssh(groups, get)
+    failover_ports = [str(number) for number, port, _ in catalogue.host_listening_ports(groups, get) if port.failover]
     if "masters" in needs["kinds"] and get("spark_daemons") == "sparkd":
         failover_ports.append(str(get("spark_rest_port")))  # sparkd's masters and workers download the jobs' files from this port.
     if "workers" in needs["kinds"]:
@@ -52,10 +56,10 @@ def status_request(groups: Collection[str], get: catalogue.Get) -> dict[str, Any
     return {**needs, "failover_ports": failover_ports}
 
 
-def _without_ssh(groups: Collection[str], get: catalogue.Get) -> NetworkRequest:
+def _required_ports_without_ssh(groups: Collection[str], get: catalogue.Get) -> NetworkRequest:
     kinds = [kind for kind, members in SOURCES.items() if set(groups).intersection(members)]
     is_secure = as_bool(get("cluster_secure"))
-    listeners = [(number, port.variable) for number, port, _ in catalogue.listeners(groups, get)]
+    listeners = [(number, port.variable) for number, port, _ in catalogue.host_listening_ports(groups, get)]
     sources = _SERVICE_SOURCES | ({} if is_secure else {"spark_history_port": ""})
     ports = {str(number): sources[variable] for number, variable in listeners if sources[variable]}
     if "workers" in kinds:
@@ -76,7 +80,7 @@ def _driver_ui_ports(get: catalogue.Get) -> list[str]:
     """Return the HTTPS range of a secure cluster's drivers. It follows the HTTP range, which needs no clients."""
     start = as_int(get("spark_app_ui_port"))
     size = as_int(get("spark_port_range")) or 1
-    return [_range(start + size, size)] if start and as_bool(get("cluster_secure")) else []
+    return [_format_port_range(start + size, size)] if start and as_bool(get("cluster_secure")) else []
 
 
 def _application_ports(get: catalogue.Get) -> list[str]:
@@ -89,8 +93,8 @@ def _application_ports(get: catalogue.Get) -> list[str]:
         size = (as_int(defaults.get("spark.port.maxRetries", 16)) or 0) + 1
         starts = [as_int(defaults.get(name)) for name in ("spark.driver.port", "spark.blockManager.port")]
         starts.append(as_int(defaults.get("spark.driver.blockManager.port", starts[1])))
-    return [_range(start, size) if start else RANDOM for start in starts]
+    return [_format_port_range(start, size) if start else RANDOM for start in starts]
 
 
-def _range(start: int, size: int) -> str:
+def _format_port_range(start: int, size: int) -> str:
     return f"{start}-{min(start + size - 1, 65535)}" if size > 1 else str(start)

@@ -6,8 +6,14 @@ import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Nodes, outcomes, plan, tested_port
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import (
+    Link,
+    Nodes,
+    connection_errors,
+    plan_network_tests,
+    representative_port,
+)
 
 SHOWN_PAIRS = 20
 #: The placeholder that the user replaces in the printed rules.
@@ -29,22 +35,22 @@ class Verdict(NamedTuple):
     records: dict[str, str]
 
 
-def verdict(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> Verdict:
+def evaluate_network_test(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> Verdict:
     """Evaluate the hosts' measurements. A problem is an error if it affects a new host, and otherwise a warning."""
     address_error = _check_own_addresses(nodes, results)
     if address_error:
         return Verdict(address_error, [], {})
-    tests = plan(nodes)
+    tests = plan_network_tests(nodes)
     warnings = []
-    found = outcomes(nodes, {link for _, links in tests.values() for link in links}, results)
+    found = connection_errors(nodes, {link for _, links in tests.values() for link in links}, results)
     if blocked := {link: error for link, error in found.items() if error}:
         firewalls = {name: result["firewall"] for name, result in results.items()}
-        message = f"The network test failed. {describe_blocked(nodes, blocked, firewalls)}"
+        message = f"The network test failed. {describe_blocked_connections(nodes, blocked, firewalls)}"
         if any(nodes[link.source].new or nodes[link.destination].new for link in blocked):
             return Verdict(message, [], {})
         warnings.append(message)
-    warnings += _report_untested(tests, found)
-    return Verdict("", warnings, _select_passed_records(tests, found))
+    warnings += _untested_host_warnings(tests, found)
+    return Verdict("", warnings, _records_of_passed_hosts(tests, found))
 
 
 def _check_own_addresses(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> str:
@@ -57,26 +63,26 @@ def _check_own_addresses(nodes: Nodes, results: Mapping[str, Mapping[str, Any]])
     if not foreign:
         return ""
     return (
-        f"The services cannot listen, because cluster_address resolves to an address that the host lacks: {name_list(foreign)}. "
+        f"The services cannot listen, because cluster_address resolves to an address that the host lacks: {format_name_list(foreign)}. "
         "Set cluster_address and cluster_ip to the host's private name and address, and keep a public address only in ansible_host. "
         "To skip this test, set preflight_network_test: false."
     )
 
 
-def _report_untested(tests: Mapping[str, tuple[str, list[Link]]], errors: Mapping[Link, str]) -> Iterator[str]:
+def _untested_host_warnings(tests: Mapping[str, tuple[str, list[Link]]], errors: Mapping[Link, str]) -> Iterator[str]:
     untested = [name for name, (_, links) in tests.items() if any(link not in errors for link in links)]
     if untested:
-        yield f"The network test of {name_list(untested)} is incomplete, because a host did not respond. The next run repeats it."
+        yield f"The network test of {format_name_list(untested)} is incomplete, because a host did not respond. The next run repeats it."
 
 
-def _select_passed_records(tests: Mapping[str, tuple[str, list[Link]]], errors: Mapping[Link, str]) -> dict[str, str]:
+def _records_of_passed_hosts(tests: Mapping[str, tuple[str, list[Link]]], errors: Mapping[Link, str]) -> dict[str, str]:
     return {name: record for name, (record, links) in tests.items() if record and all(errors.get(link) == "" for link in links)}
 
 
-def describe_blocked(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> str:
+def describe_blocked_connections(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> str:
     """Return the message for the blocked links. ``firewalls`` has "ufw", "firewalld ZONE" or "" for each tested host."""
 
-    def labelled(name: str) -> str:
+    def format_host_with_ip(name: str) -> str:
         return f"{name} ({nodes[name].ip})"
 
     pairs: dict[tuple[str, str, str], list[str]] = {}
@@ -84,15 +90,17 @@ def describe_blocked(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mappi
         pairs.setdefault((link.source, link.destination, error), []).append(link.ports)
     lines = ["These TCP connections are blocked:"]
     for (source, destination, error), ports in list(pairs.items())[:SHOWN_PAIRS]:
-        lines.append(f"  {labelled(source)} -> {labelled(destination)}: {', '.join(sorted(ports, key=tested_port))} ({error})")
+        lines.append(
+            f"  {format_host_with_ip(source)} -> {format_host_with_ip(destination)}: {', '.join(sorted(ports, key=representative_port))} ({error})"
+        )
     if len(pairs) > SHOWN_PAIRS:
         lines.append(f"  and {len(pairs) - SHOWN_PAIRS} more pairs of hosts")
-    lines += _describe_rules(nodes, _destinations(nodes, blocked, firewalls))
+    lines += _describe_firewall_rules(nodes, _group_hosts_needing_rules(nodes, blocked, firewalls))
     lines.append("If an address is wrong, set that host's cluster_ip. To skip this test, set preflight_network_test: false.")
     return "\n".join(lines)
 
 
-def _destinations(nodes: Nodes, blocked: Collection[Link], firewalls: Mapping[str, str]) -> dict[RuleGroup, list[str]]:
+def _group_hosts_needing_rules(nodes: Nodes, blocked: Collection[Link], firewalls: Mapping[str, str]) -> dict[RuleGroup, list[str]]:
     """Group the hosts that need new rules."""
     firewall_by_host = {link.destination: firewalls[link.destination] for link in blocked}
     # One worker represents all workers. Rules for only that worker would make the test pass, although jobs would still fail.
@@ -108,7 +116,7 @@ def _destinations(nodes: Nodes, blocked: Collection[Link], firewalls: Mapping[st
     return groups
 
 
-def _describe_rules(nodes: Nodes, destinations: Mapping[RuleGroup, Sequence[str]]) -> Iterator[str]:
+def _describe_firewall_rules(nodes: Nodes, destinations: Mapping[RuleGroup, Sequence[str]]) -> Iterator[str]:
     """Yield the lines with the rules. The hosts get all TCP ports, because libraries such as XGBoost choose their own."""
     addresses = sorted({node.ip for node in nodes.values() if node.ip})
     yield "Allow this inbound TCP traffic in the security group or firewall. A subnet in place of the addresses also admits future hosts."
@@ -140,10 +148,10 @@ def _firewalld_commands(addresses: Sequence[str], client_ports: Sequence[int], z
     """Yield commands that add each rule to the running and to the permanent configuration. A reload would discard runtime-only rules."""
     program = f"firewall-cmd --zone={shlex.quote(zone)}" if zone else "firewall-cmd"
 
-    def add_rule(rule: str) -> str:
+    def format_add_rule_command(rule: str) -> str:
         return f"""for mode in '' --permanent; do {program} $mode --add-rich-rule="rule family=ipv4 {rule} accept"; done"""
 
-    yield f"for ip in {shlex.join(addresses)}; do {add_rule('source address=$ip protocol value=tcp')}; done"
+    yield f"for ip in {shlex.join(addresses)}; do {format_add_rule_command('source address=$ip protocol value=tcp')}; done"
     if client_ports:
         rule = f"source address={CLIENT_NETWORK} port port=$port protocol=tcp"
-        yield f"for port in {' '.join(map(str, client_ports))}; do {add_rule(rule)}; done"
+        yield f"for port in {' '.join(map(str, client_ports))}; do {format_add_rule_command(rule)}; done"

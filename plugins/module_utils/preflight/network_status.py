@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node, Nodes, tested_port
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node, Nodes, representative_port
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 
@@ -20,7 +20,7 @@ _FAILOVER_SOURCES = {"control": ("masters",), "zookeeper": ("zookeeper",)}
 _WILDCARDS = ("0.0.0.0", "::")  # noqa: S104 - Nothing binds to these addresses here.
 
 
-def nodes_of(probes: Probes) -> dict[str, Node]:
+def build_nodes_from_probes(probes: Probes) -> dict[str, Node]:
     """Return the hosts whose names resolve, each with the address to which the other hosts connect."""
     masters = [probe for probe in probes.values() if "masters" in probe["connections"]["kinds"]]
     nodes = {}
@@ -35,28 +35,28 @@ def nodes_of(probes: Probes) -> dict[str, Node]:
     return nodes
 
 
-def links_of(nodes: Nodes) -> list[Link]:
+def connections_to_test(nodes: Nodes) -> list[Link]:
     """Return the connections to test."""
-    return sorted({link for _, links in network.plan(nodes).values() for link in links})
+    return sorted({link for _, links in network.plan_network_tests(nodes).values() for link in links})
 
 
-def endpoint(nodes: Nodes, link: Link) -> str:
+def destination_endpoint(nodes: Nodes, link: Link) -> str:
     """Return the address and the port to which a link's source connects."""
-    return f"{nodes[link.destination].ip}:{tested_port(link.ports)}"
+    return f"{nodes[link.destination].ip}:{representative_port(link.ports)}"
 
 
-def failed_links(probes: Probes, nodes: Nodes, errors: Mapping[str, Mapping[str, str]]) -> dict[Link, str]:
+def failed_connections(probes: Probes, nodes: Nodes, errors: Mapping[str, Mapping[str, str]]) -> dict[Link, str]:
     """Return the error of each failed link. `errors` has each source's errors by endpoint. A refusal passes where nothing listens."""
     failed = {}
-    for link in links_of(nodes):
-        error = errors.get(link.source, {}).get(endpoint(nodes, link), "")
+    for link in connections_to_test(nodes):
+        error = errors.get(link.source, {}).get(destination_endpoint(nodes, link), "")
         if tcp_probe.is_blocked(error, _is_listening(probes[link.destination], nodes[link.destination].ip, link)):
             failed[link] = error
     return failed
 
 
 def _is_listening(probe: Mapping[str, Any], ip: str, link: Link) -> bool:
-    listeners = probe["network"]["listeners"].get(str(tested_port(link.ports)), ())
+    listeners = probe["network"]["listeners"].get(str(representative_port(link.ports)), ())
     return any(address.removeprefix("::ffff:") in (ip, *_WILDCARDS) for address in listeners)
 
 
@@ -70,11 +70,11 @@ def to_failed_connection(probes: Probes, nodes: Nodes, link: Link, error: str) -
         error=error,
         is_listening=_is_listening(probes[link.destination], destination.ip, link),
         is_zookeeper=destination.ports[link.ports] in _FAILOVER_SOURCES,
-        is_needed_in_failover=_failover_needs(probes, nodes, link),
+        is_needed_in_failover=_is_needed_for_failover(probes, nodes, link),
     )
 
 
-def _failover_needs(probes: Probes, nodes: Nodes, link: Link) -> bool:
+def _is_needed_for_failover(probes: Probes, nodes: Nodes, link: Link) -> bool:
     if link.ports not in probes[link.destination]["connections"]["failover_ports"]:
         return False
     users = _FAILOVER_SOURCES.get(nodes[link.destination].ports[link.ports], ("masters", "workers"))

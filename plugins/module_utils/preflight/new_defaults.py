@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import to_property_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
@@ -33,18 +33,18 @@ COMPARED_VARIABLES = (
 )
 
 
-def request(inventory: Inventory, host: str) -> NewDefaultsRequest:
-    """Return a host's input for `evaluate`."""
+def build_expected_defaults(inventory: Inventory, host: str) -> NewDefaultsRequest:
+    """Return a host's input for `check_new_defaults_accepted`."""
     variables = inventory.values[host]
     explicit = {*inventory.given[host], *recommended.explicit_properties(variables)}
-    settings = {name: variables[name] for name in COMPARED_VARIABLES if name in variables} | recommended.spark_defaults(variables)
-    expected = {name: text(value) for name, value in settings.items() if name not in explicit}
+    settings = {name: variables[name] for name in COMPARED_VARIABLES if name in variables} | recommended.effective_spark_defaults(variables)
+    expected = {name: to_property_text(value) for name, value in settings.items() if name not in explicit}
     # The variable no longer exists, but the record shows whether jobs already inherited the cluster's properties.
     expected["spark_inherit_defaults"] = "true"
     return NewDefaultsRequest(accepted=bool(as_bool(variables.get(VARIABLE))), expected=expected)
 
 
-def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def check_new_defaults_accepted(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Require the user's consent once. `facts` must include the masters outside this run."""
     if any(need["new_defaults"]["accepted"] for need in needs.values()):
         return
@@ -53,7 +53,7 @@ def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     masters = [host for host, measured in facts.items() if measured["layout"]["has_spark"] and "master" in measured["security"]["services"]]
     differences: set[str] = set()
     for host in masters:
-        differences.update(_differences(needs[host]["new_defaults"], facts[host]["layout"], needs[host]["daemons"]))
+        differences.update(_find_changed_defaults(needs[host]["new_defaults"], facts[host]["layout"], needs[host]["daemons"]))
     if differences:
         problem = (
             'An earlier release deployed this cluster. The defaults of cluster_defaults: "0.7" now apply to every cluster, and would '
@@ -63,13 +63,13 @@ def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
         yield Problem(tuple(masters), VARIABLE, "false", problem, fix)
 
 
-def _differences(wanted: NewDefaultsRequest, deployed: LayoutFacts, daemons: str) -> list[str]:
+def _find_changed_defaults(wanted: NewDefaultsRequest, deployed: LayoutFacts, daemons: str) -> list[str]:
     """Return the settings whose deployed value is not the current default."""
     try:
         recorded = dict(json.loads(deployed["defaults_record"]))
     except (ValueError, TypeError):
         return ["sizes", "limits", "timeouts", "the Spark properties of jobs"]
-    differences = [name for name, value in wanted["expected"].items() if text(recorded.get(name)) != value]
+    differences = [name for name, value in wanted["expected"].items() if to_property_text(recorded.get(name)) != value]
     # Without the line, sparkd lacked the adaptive defaults even if the inventory set every variable.
     if daemons == "sparkd" and not deployed["has_adaptive_defaults"]:
         differences.append("the defaults that follow a job")

@@ -15,58 +15,58 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 VARIABLES = ("spark_driver_port", "spark_block_manager_port", "spark_app_ui_port", "spark_port_range")
 
 
-def _variables(inventory: Inventory, host: str) -> dict[str, Any]:
+def _port_range_variables(inventory: Inventory, host: str) -> dict[str, Any]:
     """Return the variables that define a host's ranges, or nothing if the cluster is open or a value is not a number."""
-    values = {name: as_int(inventory.get(host, name)) for name in VARIABLES}
-    secure = host in inventory.spark_hosts() and as_bool(inventory.get(host, "cluster_secure", False))
+    values = {name: as_int(inventory.host_variable(host, name)) for name in VARIABLES}
+    secure = host in inventory.spark_hosts() and as_bool(inventory.host_variable(host, "cluster_secure", False))
     return values if secure and None not in values.values() else {}
 
 
-def _text(ports: range) -> str:
+def _format_port_range(ports: range) -> str:
     return f"{ports.start}-{ports.stop - 1}"
 
 
-def _problem(hosts: Sequence[str], size: int, message: str) -> Problem:
+def _message_to_problem(hosts: Sequence[str], size: int, message: str) -> Problem:
     """Return a message of spark_security.port_problems as a Problem. The message's last sentence is the fix."""
     problem, _, fix = message.rpartition(". ")
     return Problem(tuple(hosts), "spark_port_range", str(size), f"{problem}.", fix[0].lower() + fix[1:])
 
 
-def check(inventory: Inventory, ports: Mapping[str, Sequence[tuple[int, str]]]) -> list[Problem]:
+def check_inventory(inventory: Inventory, ports: Mapping[str, Sequence[tuple[int, str]]]) -> list[Problem]:
     """Return the problems with the ranges. ``ports`` has each host's other ports with their variables."""
     found: dict[Problem, list[str]] = {}
     for host in inventory.spark_hosts():
-        if variables := _variables(inventory, host):
-            for problem in _host_problems(variables, ports[host]):
+        if variables := _port_range_variables(inventory, host):
+            for problem in _host_port_range_problems(variables, ports[host]):
                 found.setdefault(problem, []).append(host)
     return [replace(problem, hosts=tuple(hosts)) for problem, hosts in found.items()]
 
 
-def _host_problems(variables: Mapping[str, Any], others: Sequence[tuple[int, str]]) -> Iterator[Problem]:
-    yield from (_problem((), variables["spark_port_range"], message) for message in spark_security.port_problems(variables))
+def _host_port_range_problems(variables: Mapping[str, Any], others: Sequence[tuple[int, str]]) -> Iterator[Problem]:
+    yield from (_message_to_problem((), variables["spark_port_range"], message) for message in spark_security.port_problems(variables))
     for variable, ports in spark_security.port_ranges(variables).items():
         for port, other in others:
             if port in ports:
                 fix = f"move {variable} or {other}, or lower spark_port_range."
-                yield Problem((), variable, str(ports.start), f"The range {_text(ports)} contains {other} ({port}).", fix)
+                yield Problem((), variable, str(ports.start), f"The range {_format_port_range(ports)} contains {other} ({port}).", fix)
 
 
-def request(inventory: Inventory, host: str) -> PortRangesRequest:
-    """Return a host's input for ``evaluate``. It is empty for an open cluster."""
-    if not (variables := _variables(inventory, host)):
+def build_port_ranges_request(inventory: Inventory, host: str) -> PortRangesRequest:
+    """Return a host's input for ``check_ranges_fit_largest_worker``. It is empty for an open cluster."""
+    if not (variables := _port_range_variables(inventory, host)):
         return {}
     return {
         "variables": variables,
-        "worker": host in inventory.members("spark_workers"),
-        "cores": as_int(inventory.get(host, "spark_worker_cores")) or 0,
+        "worker": host in inventory.hosts_in_group("spark_workers"),
+        "cores": as_int(inventory.host_variable(host, "spark_worker_cores")) or 0,
     }
 
 
-def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def check_ranges_fit_largest_worker(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject ranges that are too small for the largest worker. By default, a worker offers all cores of its host."""
     workers = {host: need for host in facts if (need := needs[host]["port_ranges"]) and need["worker"]}
     cores = {host: need["cores"] or facts[host]["cores"] for host, need in workers.items()}
     if largest := max(cores, key=cores.__getitem__, default=None):
         variables = workers[largest]["variables"]
         for message in spark_security.port_problems(variables, cores[largest]):
-            yield _problem([largest], variables["spark_port_range"], message)
+            yield _message_to_problem([largest], variables["spark_port_range"], message)

@@ -4,27 +4,29 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options, validate
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options, validate_queues
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.queues import PREFIX, fractions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.queues import PREFIX, fractional_share_warnings
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_queues(inventory: Inventory) -> Iterator[Problem]:
     """Find queues that a master would reject or ignore."""
-    masters = inventory.members("spark_masters")
-    variants = [(as_dict(value) or {}, hosts) for value, hosts in inventory.by_value("spark_queues", masters)]
+    masters = inventory.hosts_in_group("spark_masters")
+    variants = [(as_dict(value) or {}, hosts) for value, hosts in inventory.group_hosts_by_value("spark_queues", masters)]
     for queues, hosts in variants:
-        shown = show("spark_queues", queues)
-        for path, value, error in (errors := validate(queues)):
+        shown = format_value("spark_queues", queues)
+        for path, value, error in (errors := validate_queues(queues)):
             problem = f"sparkd does not start with this queue: {error}."
-            yield Problem(hosts, f"spark_queues, {path}", show(path, value), problem, "correct this entry; see docs/sharing.md.")
-        for key, warning in fractions(options := {} if errors else queue_options(queues)).items():
+            yield Problem(hosts, f"spark_queues, {path}", format_value(path, value), problem, "correct this entry; see docs/sharing.md.")
+        for key, warning in fractional_share_warnings(options := {} if errors else queue_options(queues)).items():
             path, (problem, fix) = key.removeprefix(PREFIX), warning.split("; ")
-            yield Problem(hosts, f"spark_queues, {path}", show(path, options[key]), f"This share {problem}.", f"{fix}.", warning=True)
+            yield Problem(
+                hosts, f"spark_queues, {path}", format_value(path, options[key]), f"This share {problem}.", f"{fix}.", warning=True
+            )
         if queues != variants[0][0]:
             problem = f"The queues differ from those of {variants[0][1][0]}, so a failover would change them."
             yield Problem(hosts, "spark_queues", shown, problem, "set spark_queues once, in group_vars/all.")
-        if queues and (apache := tuple(host for host in hosts if inventory.get(host, "spark_daemons") == "apache")):
+        if queues and (apache := tuple(host for host in hosts if inventory.host_variable(host, "spark_daemons") == "apache")):
             fix = "set spark_daemons: sparkd, or remove spark_queues."
             yield Problem(apache, "spark_queues", shown, "The Apache daemons have no queues.", fix, warning=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, release_order
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, release_sort_key
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import SERVICES
@@ -15,12 +15,12 @@ VARIABLE = "preflight_allow_downgrade"
 MANUAL = "docs/upgrades.md#go-back-to-the-previous-release"
 
 
-def evaluate(deployed: Mapping[str, HostDeployment], release: str, allows_downgrade: bool) -> Iterator[Problem]:
+def check_downgrade(deployed: Mapping[str, HostDeployment], release: str, allows_downgrade: bool) -> Iterator[Problem]:
     """Report the hosts that have a newer release than this checkout's `release`."""
-    newer = {host: state["release"] for host, state in deployed.items() if release_order(state["release"]) > release_order(release)}
+    newer = {host: state["release"] for host, state in deployed.items() if release_sort_key(state["release"]) > release_sort_key(release)}
     if not newer:
         return
-    newest = max(newer.values(), key=release_order)
+    newest = max(newer.values(), key=release_sort_key)
     problem = f"The hosts have spark-ha {newest}, but this run deploys the older release {release}."
     if allows_downgrade:
         yield Problem(tuple(newer), VARIABLE, "true", problem, "remove the variable after this run.", warning=True)
@@ -29,20 +29,20 @@ def evaluate(deployed: Mapping[str, HostDeployment], release: str, allows_downgr
         yield Problem(tuple(newer), VARIABLE, "false", problem, fix)
 
 
-def check_running(facts: FactsByHost, groups: Mapping[str, Sequence[str]], release: str) -> Iterator[Problem]:
+def check_running_daemon_releases(facts: FactsByHost, groups: Mapping[str, Sequence[str]], release: str) -> Iterator[Problem]:
     """Report the running sparkd daemons that cannot run together with those of this checkout's `release`."""
     hosts: list[str] = []
     daemons = []
     stop_commands = []
     # The workers stop first, so that the leader records the end of their drivers.
     for service in (SERVICES["worker"], SERVICES["master"]):
-        too_old = _find_too_old(facts, service.unit)
+        too_old = _find_outdated_daemons(facts, service.main_unit)
         if not too_old:
             continue
         hosts += too_old
-        name = service.unit.removesuffix(".service")
-        for version in sorted(set(too_old.values()), key=release_order):
-            daemons.append(f"{name} {version} on {name_list([host for host in too_old if too_old[host] == version])}")
+        name = service.main_unit.removesuffix(".service")
+        for version in sorted(set(too_old.values()), key=release_sort_key):
+            daemons.append(f"{name} {version} on {format_name_list([host for host in too_old if too_old[host] == version])}")
         pattern = service.group if set(too_old) == set(groups.get(service.group, ())) else ",".join(too_old)
         # The module raw needs neither Python nor valid inventory variables.
         stop_commands.append(f"ansible {pattern} -b -m raw -a 'systemctl stop {name}'")
@@ -57,11 +57,11 @@ def check_running(facts: FactsByHost, groups: Mapping[str, Sequence[str]], relea
     yield Problem(tuple(dict.fromkeys(hosts)), "sparkd", f"older than {oldest}", problem, "\n     ".join([fix, *stop_commands]))
 
 
-def _find_too_old(facts: FactsByHost, unit: str) -> dict[str, str]:
+def _find_outdated_daemons(facts: FactsByHost, unit: str) -> dict[str, str]:
     """Return the release of each host on which a unit runs a sparkd that is too old."""
     too_old = {}
     for host, measurements in facts.items():
         running = measurements["sparkd_releases"].get(unit)
-        if running and release_order(running) < release_order(supported.OLDEST_SUPPORTED):
+        if running and release_sort_key(running) < release_sort_key(supported.OLDEST_SUPPORTED):
             too_old[host] = running
     return too_old

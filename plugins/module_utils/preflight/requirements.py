@@ -22,7 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths as preflight_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import listeners
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import host_listening_ports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
     ClusterPlan,
     LayoutRequest,
@@ -35,8 +35,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import __version__
 
 
-def plan(inventory: Inventory) -> ClusterPlan:
-    """Return the requirements of all cluster hosts in a compact form, which ``requirements_of`` expands.
+def build_cluster_requirements(inventory: Inventory) -> ClusterPlan:
+    """Return the requirements of all cluster hosts in a compact form, which ``host_requirements`` expands.
 
     Hosts with equal requirements share one entry of ``profiles``, and the names that hosts must resolve are listed once.
     """
@@ -44,25 +44,25 @@ def plan(inventory: Inventory) -> ClusterPlan:
     indexes: dict[str, int] = {}
     hosts = {}
     for host in inventory.cluster_hosts():
-        profile = _profile(inventory, host)
+        profile = _build_host_profile(inventory, host)
         hosts[host] = indexes.setdefault(repr(profile), len(profiles))
         if hosts[host] == len(profiles):
             profiles.append(profile)
     names = {}
     if any(profile["resolves_names"] for profile in profiles):
-        addresses = ((inventory.get(host, "cluster_address"), inventory.get(host, "cluster_ip")) for host in hosts)
+        addresses = ((inventory.host_variable(host, "cluster_address"), inventory.host_variable(host, "cluster_ip")) for host in hosts)
         names = {name: str(address or "") for name, address in addresses if name}
-    digests = host_settings.digests(inventory, __version__)
+    digests = host_settings.settings_digests_by_host(inventory, __version__)
     return {"profiles": profiles, "hosts": hosts, "names": names, "settings": " ".join(digests[host] for host in sorted(hosts))}
 
 
-def settings_by_host(planned: ClusterPlan) -> dict[str, str]:
-    """Return the digest of each host's settings from the result of ``plan``."""
+def settings_digests_by_host(planned: ClusterPlan) -> dict[str, str]:
+    """Return the digest of each host's settings from the result of ``build_cluster_requirements``."""
     return dict(zip(sorted(planned["hosts"]), planned["settings"].split(), strict=True))
 
 
-def requirements_of(planned: ClusterPlan, host: str) -> Requirements:
-    """Return one host's requirements from the result of ``plan``. The result is empty for a host outside the cluster."""
+def host_requirements(planned: ClusterPlan, host: str) -> Requirements:
+    """Return one host's requirements from the result of ``build_cluster_requirements``. The result is empty for a host outside the cluster."""
     if host not in planned["hosts"]:
         return cast(Requirements, {})
     profile = planned["profiles"][planned["hosts"][host]]
@@ -102,76 +102,76 @@ class _Host:
         self.get = inventory.values[name].get
         self.has_spark = name in inventory.spark_hosts()
         self.has_sparkd = self.has_spark and self.get("spark_daemons") == "sparkd"
-        self.has_zookeeper = name in inventory.ensemble()
-        self.is_master = name in inventory.members("spark_masters")
-        self.is_history = name in inventory.members("spark_history")
+        self.has_zookeeper = name in inventory.zookeeper_hosts()
+        self.is_master = name in inventory.hosts_in_group("spark_masters")
+        self.is_history = name in inventory.hosts_in_group("spark_history")
 
-    def text(self, variable: str) -> str:
+    def variable_text(self, variable: str) -> str:
         """Return a variable as text, which is empty if the variable is not set."""
         return str(self.get(variable) or "")
 
-    def spark_text(self, variable: str) -> str:
+    def spark_variable_text(self, variable: str) -> str:
         """Return a variable as text, which is empty on a host without Spark."""
-        return self.text(variable) if self.has_spark else ""
+        return self.variable_text(variable) if self.has_spark else ""
 
 
-def _profile(inventory: Inventory, name: str) -> Profile:
+def _build_host_profile(inventory: Inventory, name: str) -> Profile:
     """Return a host's requirements. They are stored in a task's result, so they must not contain secrets."""
     host = _Host(inventory, name)
     is_migrating = bool(host.get("migrate_to"))
     return Profile(
-        runtimes=cast(RuntimesRequest, runtimes.request(host.get, inventory.lines)),
-        spark_python=_spark_python(host),
+        runtimes=cast(RuntimesRequest, runtimes.runtime_requirements(host.get, inventory.lines)),
+        spark_python=_pyspark_interpreter_path(host),
         labelled=_selinux_paths(host),
-        debian_sources=_debian_sources(host),
-        external=_external_ensemble(host),
-        sessions=_lists_sessions(host),
-        sparkd_python=host.text("sparkd_python") if host.has_sparkd else "",
-        ports=[RequiredPort(port=port, variable=variable, what=what) for port, variable, what, _ in listeners(inventory, name)],
+        debian_sources=_debian_only_settings(host),
+        external=_external_zookeeper_to_probe(host),
+        sessions=_needs_zookeeper_cons_command(host),
+        sparkd_python=host.variable_text("sparkd_python") if host.has_sparkd else "",
+        ports=[RequiredPort(port=port, variable=variable, what=what) for port, variable, what, _ in host_listening_ports(inventory, name)],
         paths=_paths_needing_space(host),
         resolves_names=not as_bool(host.get("names_manage_etc_hosts", True)),
-        spark_version=host.spark_text("spark_version"),
+        spark_version=host.spark_variable_text("spark_version"),
         # Preflight warns if this value differs from the running daemon implementation, which migrate.yml changes on purpose.
-        daemons="" if is_migrating else host.spark_text("spark_daemons"),
+        daemons="" if is_migrating else host.spark_variable_text("spark_daemons"),
         migrating=is_migrating,
         programs=_required_programs(host),
         tmp_dir=_java_tmp_dir(host),
         master_page=_master_web_endpoint(host),
         accept_application_loss=bool(as_bool(host.get("accept_application_loss", False))),
-        spark_root=host.spark_text("spark_install_root"),
-        spark_home=host.spark_text("spark_home"),
+        spark_root=host.spark_variable_text("spark_install_root"),
+        spark_home=host.spark_variable_text("spark_home"),
         units=["spark-master.service", "spark-worker.service"] if host.has_spark else [],
-        extra_versions=_extra_versions(host),
-        connect=name in inventory.members("spark_connect"),
-        s3_event_logs=connectors.unsupported(inventory, name, "spark_history_dir") if host.is_history else "",
+        extra_versions=_extra_spark_versions(host),
+        connect=name in inventory.hosts_in_group("spark_connect"),
+        s3_event_logs=connectors.s3_location_without_connector(inventory, name, "spark_history_dir") if host.is_history else "",
         native_engine=connectors.runs_native_jobs(inventory, name),
-        accounts=accounts.request(inventory, name),
+        accounts=accounts.required_accounts(inventory, name),
         shared_directories=accounts.shared_directories(inventory, name),
-        foreign=foreign.request(inventory, name),
-        security=security_switch.request(inventory, name),
-        launcher=launcher.request(inventory, name),
-        port_ranges=port_ranges.request(inventory, name),
+        foreign=foreign.build_probe_request(inventory, name),
+        security=security_switch.required_security_settings(inventory, name),
+        launcher=launcher.build_probe_request(inventory, name),
+        port_ranges=port_ranges.build_port_ranges_request(inventory, name),
         layout=LayoutRequest(master=host.is_master, conf_dir=str(host.get("spark_conf_dir"))),
-        network=network_ports.request(inventory, name),
-        sizes=preflight_defaults.request(inventory, name),
-        auto_size=auto_size.request(inventory, name),
-        new_defaults=new_defaults.request(inventory, name),
-        storage=preflight_paths.request(inventory, name),
-        java_home=host.text("java_home"),
+        network=network_ports.required_ports(inventory, name),
+        sizes=preflight_defaults.build_sizes_request(inventory, name),
+        auto_size=auto_size.build_sizing_request(inventory, name),
+        new_defaults=new_defaults.build_expected_defaults(inventory, name),
+        storage=preflight_paths.build_storage_request(inventory, name),
+        java_home=host.variable_text("java_home"),
         java_version=as_int(host.get("java_version")) or 0,
         myid=(as_int(host.get("zookeeper_myid")) or 0) if host.has_zookeeper else 0,
-        myid_file=_myid_file(host),
+        myid_file=_zookeeper_myid_path(host),
     )
 
 
-def _spark_python(host: _Host) -> str:
-    python = host.spark_text("spark_python")
+def _pyspark_interpreter_path(host: _Host) -> str:
+    python = host.spark_variable_text("spark_python")
     # A relative path refers to a Python that each application ships in an archive. It cannot be checked on the host.
     return "" if python.startswith(".") else python
 
 
 def _required_programs(host: _Host) -> dict[str, str]:
-    python = _spark_python(host)
+    python = _pyspark_interpreter_path(host)
     return {} if python in ("", PYTHON_LINK) else {python: "spark_python"}
 
 
@@ -183,10 +183,10 @@ def _selinux_paths(host: _Host) -> dict[str, str]:
         ("java_home", "/bin/java", True),
         ("spark_user_home", "/.ssh", host.has_spark),
     )
-    return {variable: host.text(variable) + suffix for variable, suffix, applies in candidates if applies and host.get(variable)}
+    return {variable: host.variable_text(variable) + suffix for variable, suffix, applies in candidates if applies and host.get(variable)}
 
 
-def _debian_sources(host: _Host) -> dict[str, str]:
+def _debian_only_settings(host: _Host) -> dict[str, str]:
     """Return the settings that need the packages of Debian or Ubuntu."""
     sources = {}
     if host.has_spark and host.get("scala_source") == "distribution":
@@ -196,7 +196,7 @@ def _debian_sources(host: _Host) -> dict[str, str]:
     return sources
 
 
-def _external_ensemble(host: _Host) -> str:
+def _external_zookeeper_to_probe(host: _Host) -> str:
     """Return the connection string of the external ensemble that this host must probe, or an empty string."""
     if not host.is_master or host.get("spark_recovery_mode") != "ZOOKEEPER":
         return ""
@@ -206,7 +206,7 @@ def _external_ensemble(host: _Host) -> str:
     return ",".join(map(str, host.get("zookeeper_external") or []))
 
 
-def _lists_sessions(host: _Host) -> bool:
+def _needs_zookeeper_cons_command(host: _Host) -> bool:
     """Return whether ZooKeeper must allow the command "cons". Only the latchkeeper of an Apache master uses it."""
     return host.get("spark_daemons") != "sparkd" and bool(as_bool(host.get("spark_master_fencing", True)))
 
@@ -219,27 +219,27 @@ def _paths_needing_space(host: _Host) -> list[str]:
         variables += ["sparkd_install_root"]
     if host.has_zookeeper:
         variables += ["zookeeper_install_root", "zookeeper_data_dir", "zookeeper_data_log_dir"]
-    return sorted({host.text(variable) for variable in variables if host.get(variable)})
+    return sorted({host.variable_text(variable) for variable in variables if host.get(variable)})
 
 
 def _java_tmp_dir(host: _Host) -> str:
     # If spark_defaults sets java.io.tmpdir, the JVM uses another directory.
-    if not host.has_spark or "java.io.tmpdir" in host.text("spark_defaults"):
+    if not host.has_spark or "java.io.tmpdir" in host.variable_text("spark_defaults"):
         return ""
-    return host.text("spark_tmp_dir") or "/tmp"  # noqa: S108
+    return host.variable_text("spark_tmp_dir") or "/tmp"  # noqa: S108
 
 
 def _master_web_endpoint(host: _Host) -> str:
-    address = host.text("cluster_address") or host.name
+    address = host.variable_text("cluster_address") or host.name
     return f"{address}:{host.get('spark_master_webui_port')}" if host.is_master else ""
 
 
-def _extra_versions(host: _Host) -> list[str]:
+def _extra_spark_versions(host: _Host) -> list[str]:
     if not host.has_spark:
         return []
     return [str(version) for version in host.get("spark_extra_versions") or []]
 
 
-def _myid_file(host: _Host) -> str:
-    directory = host.text("zookeeper_data_dir")
+def _zookeeper_myid_path(host: _Host) -> str:
+    directory = host.variable_text("zookeeper_data_dir")
     return f"{directory}/myid" if host.has_zookeeper and directory else ""

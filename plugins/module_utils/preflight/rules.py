@@ -12,7 +12,7 @@ from itertools import chain
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,
@@ -44,16 +44,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     KNOWN_GROUPS,
     Inventory,
     Problem,
-    meant_by,
-    show,
+    correct_typo,
+    format_value,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values import check_values
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import (
     MAX_ID,
     MIN_ID,
-    duplicate_ids,
-    free_id,
-    is_id,
+    find_duplicate_ids,
+    is_valid_server_id,
+    lowest_free_id,
 )
 
 #: Group names that other tools use, and their equivalents here.
@@ -79,106 +79,106 @@ _HOST_PORT = re.compile(r"^(?P<host>[A-Za-z0-9_.-]+|\[[0-9A-Fa-f:.]+\]):(?P<port
 _CHROOT = re.compile(r"^(/[^/\s,]+)+$")
 
 
-def check(inventory: Inventory) -> list[Problem]:
+def run_inventory_checks(inventory: Inventory) -> list[Problem]:
     """Return all problems of an inventory, with warnings last. Add a new inventory check to this list."""
-    insecure = security_settings.check(inventory)
+    insecure = security_settings.check_insecure_settings(inventory)
     reported = {problem.variable for problem in insecure if not problem.warning}
     found = [
-        *_groups(inventory),
+        *_check_inventory_groups(inventory),
         *check_values(inventory),
-        *_masters(inventory),
-        *launcher.check(inventory),
-        *_ensemble(inventory),
-        *_external(inventory),
-        *_nodes(inventory),
-        *_myids(inventory),
-        *_sessions(inventory),
-        *host_loss.check(inventory),
-        *preflight_addresses.check(inventory),
-        *_ports(inventory),
-        *_port_ranges(inventory),
-        *preflight_history.check(inventory),
-        *preflight_connect.check(inventory),
-        *preflight_warehouse.check(inventory),
-        *table_catalog.check(inventory),
-        *connectors.check(inventory),
-        *preflight_lines.check(inventory),
-        *preflight_paths.check(inventory),
-        *preflight_sources.check(inventory),
-        *accounts.check(inventory),
-        *security.check(inventory),
-        *single_sign_on.check(inventory),
+        *_check_master_election_mode(inventory),
+        *launcher.check_job_limits_setting(inventory),
+        *_check_zookeeper_ensemble_size(inventory),
+        *_check_external_zookeeper(inventory),
+        *_check_znode_path(inventory),
+        *_check_zookeeper_ids(inventory),
+        *_check_session_timeouts(inventory),
+        *host_loss.check_timeouts(inventory),
+        *preflight_addresses.check_inventory(inventory),
+        *_check_port_conflicts(inventory),
+        *_check_port_ranges(inventory),
+        *preflight_history.check_event_log_settings(inventory),
+        *preflight_connect.check_inventory(inventory),
+        *preflight_warehouse.check_warehouse_settings(inventory),
+        *table_catalog.check_catalog_settings(inventory),
+        *connectors.check_inventory(inventory),
+        *preflight_lines.check_spark_and_java_versions(inventory),
+        *preflight_paths.check_inventory_paths(inventory),
+        *preflight_sources.check_software_sources(inventory),
+        *accounts.check_inventory(inventory),
+        *security.check_security_variables(inventory),
+        *single_sign_on.check_oidc_settings(inventory),
         *insecure,
-        *(problem for problem in preflight_settings.check(inventory) if problem.variable not in reported),
-        *preflight_defaults.check(inventory),
-        *inheritance.check(inventory),
-        *auto_size.check(inventory),
-        *queues.check(inventory),
-        *timers.check_backup(inventory),
-        *timers.check_heartbeat(inventory),
-        *notifications.check(inventory),
+        *(problem for problem in preflight_settings.check_daemon_settings(inventory) if problem.variable not in reported),
+        *preflight_defaults.check_spark_defaults(inventory),
+        *inheritance.check_inherited_defaults(inventory),
+        *auto_size.check_inventory(inventory),
+        *queues.check_queues(inventory),
+        *timers.check_backup_timer(inventory),
+        *timers.check_heartbeat_urls(inventory),
+        *notifications.check_notification_urls(inventory),
     ]
     reported = {problem.variable for problem in found}
-    found += [problem for problem in meanings.check(inventory) if problem.variable not in reported]
+    found += [problem for problem in meanings.check_setting_values(inventory) if problem.variable not in reported]
     return sorted(found, key=lambda problem: problem.warning)
 
 
-def misspelled_groups(inventory: Inventory) -> Iterator[Problem]:
+def check_misspelled_groups(inventory: Inventory) -> Iterator[Problem]:
     """Find groups whose name is probably meant to be that of a cluster group."""
     for group, hosts in inventory.groups.items():
         if group in (*KNOWN_GROUPS, "all", "ungrouped") or group in inventory.other_groups or not hosts:
             continue
         if set(inventory.related.get(group, ())) & set(KNOWN_GROUPS):
             continue  # A parent or child of a cluster group is intentional and not a typo.
-        typo = meant_by(group, KNOWN_GROUPS)
+        typo = correct_typo(group, KNOWN_GROUPS)
         meant = typo or OTHER_NAMES.get(group)
-        if not meant or all(host in inventory.members(meant) for host in hosts):
+        if not meant or all(host in inventory.hosts_in_group(meant) for host in hosts):
             continue  # No cluster group has a similar name, or all these hosts are also in the similarly named cluster group.
         # Generic names such as "workers" or "gateway" may belong to other systems in a shared inventory.
         generic = not typo and group not in ("slaves", "spark_slaves")
-        if generic and inventory.members(meant):
+        if generic and inventory.hosts_in_group(meant):
             continue
         yield Problem(
             tuple(hosts),
             f"group {group}",
             "",
-            f"No play uses a group of this name. The groups are {name_list(KNOWN_GROUPS)}.",
+            f"No play uses a group of this name. The groups are {format_name_list(KNOWN_GROUPS)}.",
             f"did you mean {meant}? If the name is intentional, add it to preflight_other_groups.",
             warning=generic and meant in ("spark_clients", "zookeeper"),  # A cluster can work without these two groups.
         )
 
 
-def _groups(inventory: Inventory) -> Iterator[Problem]:
+def _check_inventory_groups(inventory: Inventory) -> Iterator[Problem]:
     """Find misspelled groups, hosts without a group, and an inventory without a master."""
-    marked = [name for name in (*inventory.groups, *inventory.members("all")) if BYTE_ORDER_MARK in name]
+    marked = [name for name in (*inventory.groups, *inventory.hosts_in_group("all")) if BYTE_ORDER_MARK in name]
     if marked:
         yield Problem(
             (),
             "inventory",
-            show("", marked[0].replace(BYTE_ORDER_MARK, "\\ufeff")),
+            format_value("", marked[0].replace(BYTE_ORDER_MARK, "\\ufeff")),
             "The inventory file begins with a byte-order mark, which Ansible treats as part of the first line.",
             "save the file as UTF-8 without a byte-order mark, or run: sed -i '1s/^\\xef\\xbb\\xbf//' FILE",
         )
         return
-    yield from misspelled_groups(inventory)
-    ignored = {host for group in inventory.other_groups for host in inventory.members(group)}
+    yield from check_misspelled_groups(inventory)
+    ignored = {host for group in inventory.other_groups for host in inventory.hosts_in_group(group)}
     grouped = {host for group, hosts in inventory.groups.items() if group not in ("all", "ungrouped") for host in hosts}
     # Allow localhost without a group. Users list it in the inventory only to set the controller's connection variables.
     accepted = ignored | grouped | {"localhost", "127.0.0.1"}
-    lost = [host for host in inventory.members("all") if host not in accepted]
+    lost = [host for host in inventory.hosts_in_group("all") if host not in accepted]
     if any(re.search(r"[<>={}]", host) for host in lost):
         problem = "Ansible has read the lines of a file in the inventory's directory as hosts."
-        yield Problem((), "inventory", show("", name_list(lost, 3)), problem, MOVE_FILES)
+        yield Problem((), "inventory", format_value("", format_name_list(lost, 3)), problem, MOVE_FILES)
     elif lost:
         yield Problem(
             tuple(lost),
             "groups",
-            name_list(lost),
+            format_name_list(lost),
             "These hosts are in no group, so nothing would be installed on them.",
-            f"add each host to one or more of {name_list(KNOWN_GROUPS)}. To ignore a host, add it to any other group, "
+            f"add each host to one or more of {format_name_list(KNOWN_GROUPS)}. To ignore a host, add it to any other group, "
             "or add ungrouped to preflight_other_groups.",
         )
-    if not inventory.members("spark_masters"):
+    if not inventory.hosts_in_group("spark_masters"):
         yield Problem(
             (),
             "group spark_masters",
@@ -186,7 +186,7 @@ def _groups(inventory: Inventory) -> Iterator[Problem]:
             "A cluster needs at least one master.",
             "add one host, or two for high availability, to the group spark_masters.",
         )
-    elif not inventory.members("spark_workers"):
+    elif not inventory.hosts_in_group("spark_workers"):
         yield Problem(
             (),
             "group spark_workers",
@@ -197,72 +197,72 @@ def _groups(inventory: Inventory) -> Iterator[Problem]:
         )
 
 
-def _modes(inventory: Inventory) -> set[str]:
+def _recovery_modes(inventory: Inventory) -> set[str]:
     """Return the recovery modes that the Spark hosts have."""
-    return {str(value) for value, _ in inventory.by_value("spark_recovery_mode", inventory.spark_hosts())}
+    return {str(value) for value, _ in inventory.group_hosts_by_value("spark_recovery_mode", inventory.spark_hosts())}
 
 
-def _masters(inventory: Inventory) -> Iterator[Problem]:
+def _check_master_election_mode(inventory: Inventory) -> Iterator[Problem]:
     """Reject several masters in a recovery mode without leader election.
 
     Apache's Master elects a leader only through ZooKeeperLeaderElectionAgent. In every other mode, MonarchyLeaderAgent makes each master
     a leader, even if the masters share a directory. sparkd can also elect a leader through a lock in a shared directory.
     """
-    masters = inventory.members("spark_masters")
-    sparkd = _sparkd(inventory)
-    for mode in sorted(_modes(inventory) - {"ZOOKEEPER"}):
+    masters = inventory.hosts_in_group("spark_masters")
+    sparkd = _uses_sparkd(inventory)
+    for mode in sorted(_recovery_modes(inventory) - {"ZOOKEEPER"}):
         if len(masters) < 2 or mode not in ("NONE", "FILESYSTEM"):
             continue
         if mode == "FILESYSTEM" and sparkd:
-            yield from _shared(inventory, masters)
+            yield from _check_shared_recovery_directory(inventory, masters)
             continue
         shared = " A shared recovery directory does not prevent this." if mode == "FILESYSTEM" else ""
         yield Problem(
             tuple(masters),
             "spark_recovery_mode",
-            show("spark_recovery_mode", mode),
-            f"This mode has no leader election, so with {len(masters)} masters ({name_list(masters)}) the cluster would have "
+            format_value("spark_recovery_mode", mode),
+            f"This mode has no leader election, so with {len(masters)} masters ({format_name_list(masters)}) the cluster would have "
             f"{len(masters)} leaders.{shared}",
             "set spark_recovery_mode: ZOOKEEPER, or keep only one host in the group spark_masters.",
         )
 
 
-def _sparkd(inventory: Inventory) -> bool:
+def _uses_sparkd(inventory: Inventory) -> bool:
     """Return whether the cluster uses sparkd."""
-    return any(inventory.get(host, "spark_daemons") == "sparkd" for host in inventory.cluster_hosts())
+    return any(inventory.host_variable(host, "spark_daemons") == "sparkd" for host in inventory.cluster_hosts())
 
 
-def _shared(inventory: Inventory, masters: list[str]) -> Iterator[Problem]:
+def _check_shared_recovery_directory(inventory: Inventory, masters: list[str]) -> Iterator[Problem]:
     """Reject several masters unless they use one recovery directory that is declared as shared."""
-    directories = [str(value) for value, _ in inventory.by_value("spark_recovery_directory", masters)]
+    directories = [str(value) for value, _ in inventory.group_hosts_by_value("spark_recovery_directory", masters)]
     if len(directories) > 1:
         yield Problem(
             tuple(masters),
             "spark_recovery_directory",
-            name_list(directories),
+            format_name_list(directories),
             f"The {len(masters)} masters use different directories, so each master would become a leader.",
             "set the same spark_recovery_directory for all masters, on a shared file system.",
         )
-    apart = [host for host in masters if not as_bool(inventory.get(host, "spark_recovery_shared", False))]
+    apart = [host for host in masters if not as_bool(inventory.host_variable(host, "spark_recovery_shared", False))]
     if apart:
         yield Problem(
             tuple(apart),
             "spark_recovery_shared",
             "false",
-            f"In mode FILESYSTEM, the {len(masters)} masters ({name_list(masters)}) elect a leader through a lock in "
+            f"In mode FILESYSTEM, the {len(masters)} masters ({format_name_list(masters)}) elect a leader through a lock in "
             f"spark_recovery_directory. If that directory is local to each host, the cluster has {len(masters)} leaders.",
             "if all masters share the directory (for example, over NFS 4), set spark_recovery_shared: true. Otherwise set "
             "spark_recovery_mode: ZOOKEEPER, or keep only one host in the group spark_masters.",
         )
 
 
-def _ensemble(inventory: Inventory) -> Iterator[Problem]:
+def _check_zookeeper_ensemble_size(inventory: Inventory) -> Iterator[Problem]:
     """Check that an ensemble exists if the masters need one, and check its size."""
-    members = inventory.ensemble()
-    external = any(inventory.get(host, "zookeeper_external") for host in inventory.cluster_hosts())
-    if "ZOOKEEPER" in _modes(inventory) and not members and not external:
+    members = inventory.zookeeper_hosts()
+    external = any(inventory.host_variable(host, "zookeeper_external") for host in inventory.cluster_hosts())
+    if "ZOOKEEPER" in _recovery_modes(inventory) and not members and not external:
         yield Problem(
-            tuple(inventory.members("spark_masters")),
+            tuple(inventory.hosts_in_group("spark_masters")),
             "spark_recovery_mode",
             '"ZOOKEEPER"',
             "This mode needs a ZooKeeper ensemble, but the group zookeeper is empty and zookeeper_external is not set.",
@@ -288,7 +288,7 @@ def _ensemble(inventory: Inventory) -> Iterator[Problem]:
         )
 
 
-def parse_connect(text: str) -> str | None:
+def find_connect_string_error(text: str) -> str | None:
     """Return the error in a ZooKeeper connect string (host:port,host:port/chroot), or None if it is valid.
 
     The rules are those of ZooKeeper's ConnectStringParser, except that ports are mandatory.
@@ -311,64 +311,66 @@ def parse_connect(text: str) -> str | None:
     return None
 
 
-def _external(inventory: Inventory) -> Iterator[Problem]:
+def _check_external_zookeeper(inventory: Inventory) -> Iterator[Problem]:
     """Check the connect string of an existing ensemble."""
-    for value, hosts in inventory.by_value("zookeeper_external", inventory.cluster_hosts()):
+    for value, hosts in inventory.group_hosts_by_value("zookeeper_external", inventory.cluster_hosts()):
         connect = ",".join(map(str, value)) if isinstance(value, list) else str(value or "")
-        wrong = parse_connect(connect) if connect else None
+        wrong = find_connect_string_error(connect) if connect else None
         if wrong:
             yield Problem(
                 hosts,
                 "zookeeper_external",
-                show("zookeeper_external", connect),
+                format_value("zookeeper_external", connect),
                 f"This is not a valid connect string: {wrong}.",
                 "write host:2181,host:2181,host:2181, with a chroot such as /spark-ha after the last port if you use one.",
             )
 
         named = {re.split("[:/]", str(server))[0] for server in value} if isinstance(value, list) else set()
-        own = [host for host in inventory.members("zookeeper") if named & {host, inventory.get(host, "cluster_address")}]
+        own = [host for host in inventory.hosts_in_group("zookeeper") if named & {host, inventory.host_variable(host, "cluster_address")}]
         if own:
             yield Problem(
                 tuple(own),
                 "zookeeper_external",
-                show("", value),
+                format_value("", value),
                 "The value names hosts of the group zookeeper, but the roles do not manage that group when zookeeper_external is set.",
                 "remove the variable to let this project manage the ensemble, or remove these hosts from the group zookeeper.",
                 warning=True,
             )
 
 
-def _nodes(inventory: Inventory) -> Iterator[Problem]:
+def _check_znode_path(inventory: Inventory) -> Iterator[Problem]:
     """Check the path of the znode under which the masters store their records."""
-    for value, hosts in inventory.by_value("spark_zookeeper_dir", inventory.members("spark_masters")):
-        if inventory.get(hosts[0], "spark_recovery_mode") == "ZOOKEEPER" and not _CHROOT.fullmatch(str(value)):
+    for value, hosts in inventory.group_hosts_by_value("spark_zookeeper_dir", inventory.hosts_in_group("spark_masters")):
+        if inventory.host_variable(hosts[0], "spark_recovery_mode") == "ZOOKEEPER" and not _CHROOT.fullmatch(str(value)):
             fix = f"write spark_zookeeper_dir: /{str(value).strip('/ ') or 'spark'}."
-            yield Problem(hosts, "spark_zookeeper_dir", show("", value), "A znode path must start with / and must not end with /.", fix)
+            yield Problem(
+                hosts, "spark_zookeeper_dir", format_value("", value), "A znode path must start with / and must not end with /.", fix
+            )
 
 
-def _myids(inventory: Inventory) -> Iterator[Problem]:
+def _check_zookeeper_ids(inventory: Inventory) -> Iterator[Problem]:
     """Check that explicit server ids are unique and in range. values.py reports a value that is not a number."""
-    ids = {host: number for host in inventory.ensemble() if (number := as_int(inventory.get(host, "zookeeper_myid")))}
+    ids = {host: number for host in inventory.zookeeper_hosts() if (number := as_int(inventory.host_variable(host, "zookeeper_myid")))}
     for host, number in ids.items():
-        if not is_id(number):
+        if not is_valid_server_id(number):
             problem = f"A server id must be between {MIN_ID} and {MAX_ID}."
             yield Problem((host,), "zookeeper_myid", str(number), problem, "choose an unused id in that range.")
-    for number, hosts in duplicate_ids(ids).items():
+    for number, hosts in find_duplicate_ids(ids).items():
         yield Problem(
             tuple(hosts),
             "zookeeper_myid",
             str(number),
-            f"{name_list(hosts)} have the same server id, but ZooKeeper requires unique ids.",
-            f"give each host of the group zookeeper its own zookeeper_myid; {free_id(ids.values())} is free.",
+            f"{format_name_list(hosts)} have the same server id, but ZooKeeper requires unique ids.",
+            f"give each host of the group zookeeper its own zookeeper_myid; {lowest_free_id(ids.values())} is free.",
         )
 
 
-def _sessions(inventory: Inventory) -> Iterator[Problem]:
+def _check_session_timeouts(inventory: Inventory) -> Iterator[Problem]:
     """Check that ZooKeeper's maximum session timeout is not below its minimum, which defaults to 2 ticks (QuorumPeerConfig)."""
     names = ("zookeeper_tick_time_ms", "zookeeper_session_timeout_min_ms", "zookeeper_session_timeout_max_ms")
     seen: dict[tuple[Any, ...], list[str]] = {}
-    for host in inventory.ensemble():
-        seen.setdefault(tuple(as_int(inventory.get(host, name)) for name in names), []).append(host)
+    for host in inventory.zookeeper_hosts():
+        seen.setdefault(tuple(as_int(inventory.host_variable(host, name)) for name in names), []).append(host)
     for (tick, low, high), hosts in seen.items():
         if tick is not None and tick <= 0:
             yield Problem(tuple(hosts), names[0], str(tick), "The tick time must be greater than 0 ms.", f"set {names[0]}: 500.")
@@ -394,22 +396,22 @@ def _sessions(inventory: Inventory) -> Iterator[Problem]:
             )
 
 
-def listeners(inventory: Inventory, host: str) -> list[tuple[int, str, str, str]]:
+def host_listening_ports(inventory: Inventory, host: str) -> list[tuple[int, str, str, str]]:
     """Return (port, variable, description, main unit) for each listener on a host. Ports that the system assigns are omitted."""
-    groups = [service.group for service in inventory.services(host)]
-    found = service_definitions.listeners(groups, inventory.values.get(host, {}).get)
-    return [(number, port.variable, port.title, service.unit) for number, port, service in found]
+    groups = [service.group for service in inventory.host_services(host)]
+    found = service_definitions.host_listening_ports(groups, inventory.values.get(host, {}).get)
+    return [(number, port.variable, port.title, service.main_unit) for number, port, service in found]
 
 
-def _ports(inventory: Inventory) -> Iterator[Problem]:
+def _check_port_conflicts(inventory: Inventory) -> Iterator[Problem]:
     """Find ports that two daemons of one host would both listen on, and privileged ports."""
     seen: dict[tuple[int, tuple[tuple[str, str], ...]], list[str]] = {}
     for host in inventory.cluster_hosts():
         users: dict[int, list[tuple[str, str]]] = {}
-        for port, variable, what, _ in listeners(inventory, host):
+        for port, variable, what, _ in host_listening_ports(inventory, host):
             users.setdefault(port, []).append((variable, what))
-        ssh = as_int(inventory.get(host, "ansible_port")) or 22
-        if ssh in users and str(inventory.get(host, "ansible_connection", "ssh")).rpartition(".")[2] != "local":
+        ssh = as_int(inventory.host_variable(host, "ansible_port")) or 22
+        if ssh in users and str(inventory.host_variable(host, "ansible_connection", "ssh")).rpartition(".")[2] != "local":
             users[ssh].append(("ansible_port", "sshd"))
         for port, both in users.items():
             if len(both) > 1 or port < 1024:
@@ -423,24 +425,24 @@ def _ports(inventory: Inventory) -> Iterator[Problem]:
         movable = variables[0] if variables[-1] == "ansible_port" else variables[-1]
         yield Problem(
             tuple(hosts),
-            name_list(variables),
+            format_name_list(variables),
             str(port),
-            f"{name_list([f'{what} ({variable})' for variable, what in clash])} would listen on the same port of one host.",
-            f"set {movable} to a free port, for example {_free_port(inventory, hosts, port)}.",
+            f"{format_name_list([f'{what} ({variable})' for variable, what in clash])} would listen on the same port of one host.",
+            f"set {movable} to a free port, for example {_suggest_free_port(inventory, hosts, port)}.",
         )
 
 
-def _port_ranges(inventory: Inventory) -> Iterable[Problem]:
+def _check_port_ranges(inventory: Inventory) -> Iterable[Problem]:
     """Check the applications' port ranges against each other, and against the ports of the daemons and of sshd."""
-    ports = {host: [(port, variable) for port, variable, *_ in listeners(inventory, host)] for host in inventory.spark_hosts()}
+    ports = {host: [(port, variable) for port, variable, *_ in host_listening_ports(inventory, host)] for host in inventory.spark_hosts()}
     for host, taken in ports.items():
-        taken.append((as_int(inventory.get(host, "ssh_trust_port")) or 22, "ssh_trust_port"))
-    return list(port_ranges.check(inventory, ports))
+        taken.append((as_int(inventory.host_variable(host, "ssh_trust_port")) or 22, "ssh_trust_port"))
+    return list(port_ranges.check_inventory(inventory, ports))
 
 
-def _free_port(inventory: Inventory, hosts: Iterable[str], near: int) -> int:
+def _suggest_free_port(inventory: Inventory, hosts: Iterable[str], near: int) -> int:
     """Return a port close to ``near`` that none of the project's services uses on these hosts."""
-    used: set[int] = {entry[0] for host in hosts for entry in listeners(inventory, host)}
+    used: set[int] = {entry[0] for host in hosts for entry in host_listening_ports(inventory, host)}
     near = max(near, 1024)
     for port in chain(range(near + 10, 65536), range(1024, near)):
         if port not in used:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security import enabled
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security import hosts_with_setting_enabled
 
 _OPEN_REST = "clients could submit and kill drivers without a token"
 _SASL = "SASL encryption offers only DES, 3DES and RC4, and sparkd does not implement it"
@@ -53,67 +53,70 @@ ZOO_CFG_TLS = re.compile(
 )
 
 
-def check(inventory: Inventory) -> list[Problem]:
+def check_insecure_settings(inventory: Inventory) -> list[Problem]:
     """Return the problems with the settings of hosts that have cluster_secure or zookeeper_tls."""
     hosts: dict[tuple[owned.Entry, bool], dict[str, None]] = {}  # by entry, and by whether _strict lacks the entry
     services: dict[owned.Entry, dict[str, None]] = {}
-    for host in filter(inventory.spark_hosts().__contains__, enabled(inventory)):
-        strict = _strict(inventory, host)
+    for host in filter(inventory.spark_hosts().__contains__, hosts_with_setting_enabled(inventory)):
+        strict = _always_checked_settings(inventory, host)
         for entry in strict:
             hosts.setdefault((entry, False), {})[host] = None
         reported = {(entry.name, entry.value) for entry in strict}
-        for service, entry in effective.settings(inventory, host):
+        for service, entry in effective.effective_service_settings(inventory, host):
             if (entry.name, entry.value) not in reported:
                 hosts.setdefault((entry, True), {})[host] = None
                 services.setdefault(entry, {})[service] = None
     problems = []
     for (entry, is_indirect), same in hosts.items():
-        if trouble := _conflict(entry.name, (entry.value or "").strip()):
-            problem = f"{trouble[0]} The value is in effect for {name_list(list(services[entry]))}." if is_indirect else trouble[0]
+        if trouble := _insecure_property_problem(entry.name, (entry.value or "").strip()):
+            problem = f"{trouble[0]} The value is in effect for {format_name_list(list(services[entry]))}." if is_indirect else trouble[0]
             warning = is_indirect and bool(_PORT.fullmatch(entry.name))
-            shown = show(entry.name, entry.value)
+            shown = format_value(entry.name, entry.value)
             problems.append(Problem(tuple(same), f"{entry.source}, {entry.name}", shown, problem, trouble[1], warning))
-    return [*problems, *_zookeeper(inventory)]
+    return [*problems, *_check_zookeeper_tls_bypass(inventory)]
 
 
-def _strict(inventory: Inventory, host: str) -> list[owned.Entry]:
+def _always_checked_settings(inventory: Inventory, host: str) -> list[owned.Entry]:
     """Return the settings that are checked even if another source overrides them."""
-    entries = owned.java_options(inventory, host, ("master", "worker", "shuffle", "history"))
+    entries = owned.java_option_properties(inventory, host, ("master", "worker", "shuffle", "history"))
     for variable in ("spark_defaults", "spark_daemon_properties", "spark_history_properties"):
-        entries += [owned.Entry(name, value, variable) for name, value in written(owned.mapping(inventory, host, variable)).items()]
+        entries += [
+            owned.Entry(name, value, variable)
+            for name, value in flatten_properties(owned.variable_as_mapping(inventory, host, variable)).items()
+        ]
     return entries
 
 
-def _conflict(name: str, value: str) -> tuple[str, str] | None:
+def _insecure_property_problem(name: str, value: str) -> tuple[str, str] | None:
     """Return the problem with one property and its fix, or None if a secure cluster can use the property."""
     if name in REQUIRED and value.lower() != REQUIRED[name][0]:
         return f"cluster_secure does not allow this value: {REQUIRED[name][1]}.", "remove the setting."
     if variable := next((variable for pattern, variable in COMPUTED.items() if re.fullmatch(pattern, name)), None):
         return "With cluster_secure, the roles set this property.", f"remove the setting, and use {variable} if the default does not fit."
-    if name == "spark.redaction.regex" and not _redacts_secret(value):
+    if name == "spark.redaction.regex" and not _regex_redacts_auth_secret(value):
         problem = "The pattern does not match spark.authenticate.secret, so web UIs and event logs would show the secret."
         return problem, "append |secret to the pattern."
     return None
 
 
-def _redacts_secret(pattern: str) -> bool:
+def _regex_redacts_auth_secret(pattern: str) -> bool:
     try:
         return bool(re.search(pattern, "spark.authenticate.secret"))
     except re.error:
         return "secret" in pattern  # The pattern uses syntax that only Java supports.
 
 
-def _zookeeper(inventory: Inventory) -> Iterator[Problem]:
+def _check_zookeeper_tls_bypass(inventory: Inventory) -> Iterator[Problem]:
     """Find settings that give access to a TLS ensemble without a client certificate."""
-    servers = [host for host in enabled(inventory, "zookeeper_tls") if host in inventory.ensemble()]
-    for value, hosts in inventory.by_value("zookeeper_properties", servers):
-        for name, text in written(value).items() if isinstance(value, dict) else ():
+    servers = [host for host in hosts_with_setting_enabled(inventory, "zookeeper_tls") if host in inventory.zookeeper_hosts()]
+    for value, hosts in inventory.group_hosts_by_value("zookeeper_properties", servers):
+        for name, text in flatten_properties(value).items() if isinstance(value, dict) else ():
             if ZOO_CFG_TLS.fullmatch(name):
                 problem = "With zookeeper_tls, the role configures ZooKeeper's TLS."
-                yield Problem(hosts, f"zookeeper_properties, {name}", show(name, text), problem, "remove the setting.")
+                yield Problem(hosts, f"zookeeper_properties, {name}", format_value(name, text), problem, "remove the setting.")
     exposed = "needs no credentials, and submitted code can reach it even on loopback."
-    if hosts := tuple(host for host in servers if as_bool(inventory.get(host, "zookeeper_admin_enabled", False))):
+    if hosts := tuple(host for host in servers if as_bool(inventory.host_variable(host, "zookeeper_admin_enabled", False))):
         yield Problem(hosts, "zookeeper_admin_enabled", "true", f"ZooKeeper's AdminServer {exposed}", "set it to false.")
-    options = {host: str(inventory.get(host, "zookeeper_java_opts") or "") for host in servers}
+    options = {host: str(inventory.host_variable(host, "zookeeper_java_opts") or "") for host in servers}
     if hosts := tuple(host for host, text in options.items() if "jmxremote.port" in text and "jmxremote.authenticate=false" in text):
         yield Problem(hosts, "zookeeper_java_opts", "", f"This JMX port {exposed}", "remove the port, or enable JMX authentication.")

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import property_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import escape_property_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.security_probe import fingerprint
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.security_probe import secret_fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost, SecurityFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SecurityRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
@@ -46,10 +46,10 @@ class Run:
     accepted: bool = False
 
 
-def request(inventory: Inventory, host: str) -> SecurityRequest:
+def required_security_settings(inventory: Inventory, host: str) -> SecurityRequest:
     """Return the security settings that the inventory requires on a host, and the files that contain the deployed settings."""
     get = inventory.values[host].get
-    master = host in inventory.members("spark_masters")
+    master = host in inventory.hosts_in_group("spark_masters")
     secure = bool(as_bool(get("cluster_secure", False)))
     return {
         "secure": secure,
@@ -57,23 +57,23 @@ def request(inventory: Inventory, host: str) -> SecurityRequest:
         "users": secure and bool(as_bool(get("spark_separate_users", False))),
         "account": {"name": str(get("spark_master_user")), "id": as_int(get("spark_master_uid")) or 0} if secure and master else {},
         "zookeeper_tls": bool(as_bool(get("zookeeper_tls", False))),
-        "secret": fingerprint(property_line(get("spark_auth_secret") or "")),
+        "secret": secret_fingerprint(escape_property_value(get("spark_auth_secret") or "")),
         "rotate": "spark" in (as_list(get("sparkd_rotate")) or ()),
         "own_ca": bool(get("certificates_web_ca")),
         "own_zookeeper_ca": bool(get("certificates_zookeeper_ca")),
         "shared": as_bool(get("spark_shared_secret_enabled", True)) is not False,
         "cipher": str(get("spark_auth_cipher") or "gcm"),
         "daemons": str(get("spark_daemons") or ""),
-        "store": _store(inventory, host) if master else "",
+        "store": _state_store_location(inventory, host) if master else "",
         "defaults_file": f"{get('spark_conf_dir')}/spark-defaults.conf",
-        "zoo_cfg": f"{get('zookeeper_conf_dir')}/zoo.cfg" if host in inventory.ensemble() else "",
+        "zoo_cfg": f"{get('zookeeper_conf_dir')}/zoo.cfg" if host in inventory.zookeeper_hosts() else "",
         "place_files": [SECURE_PLACE_FILE, f"{get('spark_state_dir')}/sparkd-place.json"] if master else [],
         "secrets_dir": SECURE_SECRETS_DIR if secure else str(get("sparkd_secrets_dir")),
         "state_dir": str(get("spark_state_dir")),
     }
 
 
-def _store(inventory: Inventory, host: str) -> str:
+def _state_store_location(inventory: Inventory, host: str) -> str:
     """Return the state store's identity as in cluster_places. A default directory is omitted, because a switch moves it."""
     get = inventory.values[host].get
     mode = str(get("spark_recovery_mode"))
@@ -84,32 +84,36 @@ def _store(inventory: Inventory, host: str) -> str:
     return f"{mode} {get('spark_recovery_directory')}" if mode == "FILESYSTEM" and fixed else mode
 
 
-def forgotten(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
+def check_unset_security_variables(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
     """Return a problem for each unset variable whose default would change the security of the deployed hosts."""
-    return [*_open_by_omission(needs, facts), *_turned_off_by_omission(needs, facts)]
+    return [*_check_unset_cluster_secure(needs, facts), *_check_unset_protections(needs, facts)]
 
 
-def _open_by_omission(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def _check_unset_cluster_secure(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject the default for an open cluster, because the switch would stop the cluster and lock out its clients."""
-    hosts = tuple(host for host in _open_hosts(needs, facts) if "cluster_secure" in needs[host]["security"]["unset"])
+    hosts = tuple(host for host in _hosts_deployed_without_security(needs, facts) if "cluster_secure" in needs[host]["security"]["unset"])
     if hosts:
         runs_apache = any("apache" in facts[host]["daemons"].values() for host in hosts)
         fix = security.suggest_open_cluster_fix("apache" if runs_apache else needs[hosts[0]]["security"]["daemons"])
         yield Problem(hosts, "cluster_secure", "not set", security.OPEN_CLUSTER, f"{fix}.")
 
 
-def _deciding_hosts(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
+def _hosts_defining_deployed_security(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
     """Return the hosts that determine the cluster's deployed settings. A worker that missed a switch only needs a restart."""
     deployed = [host for host, found in facts.items() if found["security"] and needs.get(host) and found["security"]["services"]]
     return [host for host in deployed if "master" in facts[host]["security"]["services"]] or deployed
 
 
-def _open_hosts(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
+def _hosts_deployed_without_security(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
     # The units of a hand-built cluster can have the same names.
-    return [host for host in _deciding_hosts(needs, facts) if facts[host]["layout"]["has_spark"] and not facts[host]["security"]["secure"]]
+    return [
+        host
+        for host in _hosts_defining_deployed_security(needs, facts)
+        if facts[host]["layout"]["has_spark"] and not facts[host]["security"]["secure"]
+    ]
 
 
-def _turned_off_by_omission(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
+def _check_unset_protections(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
     hosts: dict[str, list[str]] = {}
     for host, found in facts.items():
         if (state := found["security"]) and needs.get(host):
@@ -126,7 +130,7 @@ def _turned_off_by_omission(needs: NeedsByHost, facts: FactsByHost) -> list[Prob
     ]
 
 
-def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
+def find_required_switch(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
     """Return the switch that the inventory requires, or None if the services can restart one at a time."""
     deployed = {host: found["security"] for host, found in facts.items() if found["security"] and needs.get(host)}
     servers = [host for host, state in deployed.items() if state["zookeeper_tls"] not in (None, needs[host]["security"]["zookeeper_tls"])]
@@ -138,8 +142,8 @@ def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
         )
     # The jobs of an open cluster could read the masters' keys for ZooKeeper, so the servers restart with a new CA.
     replaces_ca = any(needs[host]["security"]["zookeeper_tls"] for host in deployed) and turns_security_on(needs, facts)
-    for host in _deciding_hosts(needs, facts):
-        if change := _change(needs[host]["security"], deployed[host]):
+    for host in _hosts_defining_deployed_security(needs, facts):
+        if change := _first_changed_setting(needs[host]["security"], deployed[host]):
             return Switch(*change, stops_zookeeper=bool(servers) or replaces_ca)
     if servers:
         tls = needs[servers[0]]["security"]["zookeeper_tls"]
@@ -149,22 +153,24 @@ def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
 
 def turns_security_on(needs: NeedsByHost, facts: FactsByHost) -> bool:
     """Return whether the run secures an open cluster. Until then, jobs could read the ssh keys of spark_user and the masters' keys."""
-    return any(needs[host]["security"]["secure"] for host in _open_hosts(needs, facts))
+    return any(needs[host]["security"]["secure"] for host in _hosts_deployed_without_security(needs, facts))
 
 
-def may_turn_users_on(switch: Switch | None, needs: NeedsByHost) -> bool:
+def may_enable_separate_users(switch: Switch | None, needs: NeedsByHost) -> bool:
     """Return whether a switch may turn separate users on. Until then, jobs could read the ssh keys of spark_user."""
     wanted = any(need["security"]["users"] for need in needs.values() if need)
     return wanted and switch is not None and switch.variable in ("cluster_secure", "spark_separate_users")
 
 
-def turns_users_on(needs: NeedsByHost, facts: FactsByHost) -> bool:
+def enables_separate_users(needs: NeedsByHost, facts: FactsByHost) -> bool:
     """Return whether the run turns separate users on, or finishes a switch that did. Until then, jobs could read the hosts' TLS keys."""
-    states = [facts[host]["security"] for host in _deciding_hosts(needs, facts)]
-    return may_turn_users_on(find(needs, facts), needs) and any(state["separating"] or not state["users"] for state in states)
+    states = [facts[host]["security"] for host in _hosts_defining_deployed_security(needs, facts)]
+    return may_enable_separate_users(find_required_switch(needs, facts), needs) and any(
+        state["separating"] or not state["users"] for state in states
+    )
 
 
-def _change(wanted: SecurityRequest, deployed: SecurityFacts) -> tuple[str, str, str] | None:
+def _first_changed_setting(wanted: SecurityRequest, deployed: SecurityFacts) -> tuple[str, str, str] | None:
     """Return the variable, the value and the description of the first setting that differs on a host."""
     if wanted["secure"] != deployed["secure"]:
         return "cluster_secure", str(wanted["secure"]).lower(), f"Turning security {'on' if wanted['secure'] else 'off'}"
@@ -181,29 +187,35 @@ def _change(wanted: SecurityRequest, deployed: SecurityFacts) -> tuple[str, str,
     return None
 
 
-def check(switch: Switch, needs: NeedsByHost, facts: FactsByHost, run: Run) -> list[Problem]:
+def check_switch_can_start(switch: Switch, needs: NeedsByHost, facts: FactsByHost, run: Run) -> list[Problem]:
     """Return the reasons why the switch must not start. A loss of applications that the user accepts is a warning."""
     if run.absent or run.tagged:
-        cause = f"{name_list(run.absent)} {'is' if len(run.absent) == 1 else 'are'} not in this run" if run.absent else "tags are selected"
+        cause = (
+            f"{format_name_list(run.absent)} {'is' if len(run.absent) == 1 else 'are'} not in this run"
+            if run.absent
+            else "tags are selected"
+        )
         problem = f"{switch.action} stops and reconfigures all hosts together, but {cause}."
         fix = "run ansible-playbook site.yml without --limit, --tags and --skip-tags. Repair or remove unreachable hosts first."
         return [Problem(tuple(run.absent), switch.variable, switch.value, problem, fix)]
-    warnings = [*_exposed_zookeeper_ca(needs, facts), *_left_over(needs, facts)]
-    return [*_combined(switch, needs, facts), *_running_work(switch, facts, run.accepted), *warnings]
+    warnings = [*_check_exposed_zookeeper_ca(needs, facts), *_check_old_ca_and_unowned_work(needs, facts)]
+    return [*_check_simultaneous_changes(switch, needs, facts), *_check_running_work(switch, facts, run.accepted), *warnings]
 
 
-def _exposed_zookeeper_ca(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def _check_exposed_zookeeper_ca(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Warn about a supplied ZooKeeper CA, which turning security on does not replace."""
-    had_tls = turns_security_on(needs, facts) and any(facts[host]["security"]["zookeeper_tls"] for host in _open_hosts(needs, facts))
+    had_tls = turns_security_on(needs, facts) and any(
+        facts[host]["security"]["zookeeper_tls"] for host in _hosts_deployed_without_security(needs, facts)
+    )
     hosts = tuple(host for host in facts if needs.get(host) and needs[host]["security"]["own_zookeeper_ca"])
     if had_tls and hosts:
         problem = "Earlier jobs could read the masters' keys for ZooKeeper, whose certificates stay valid as long as their CA is in use."
         yield Problem(hosts, "certificates_zookeeper_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
 
 
-def _left_over(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def _check_old_ca_and_unowned_work(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Warn about a CA that turning separate users on does not replace, and about drivers that cannot start afterwards."""
-    wanted = {host: needs[host]["security"] for host in facts if needs.get(host)} if turns_users_on(needs, facts) else {}
+    wanted = {host: needs[host]["security"] for host in facts if needs.get(host)} if enables_separate_users(needs, facts) else {}
     if hosts := tuple(host for host, one in wanted.items() if one["own_ca"] and facts[host]["security"]["secure"]):
         problem = "Earlier jobs could read the hosts' TLS keys, whose certificates stay valid as long as their CA is in use."
         yield Problem(hosts, "certificates_web_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
@@ -211,11 +223,11 @@ def _left_over(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     work = {item for master in masters for item, owner in master["owners"].items() if not owner}
     drivers = sorted(item for item in work if item.startswith(("driver", "schedule ")))
     if drivers and (hosts := tuple(host for host, one in wanted.items() if not one["shared"])):
-        problem = f"This work has no owner, and cannot start without the user shared: {applications.names(drivers)}."
+        problem = f"This work has no owner, and cannot start without the user shared: {applications.format_truncated_list(drivers)}."
         yield Problem(hosts, "spark_shared_secret_enabled", "false", problem, "set it to true until that work has ended.", warning=True)
 
 
-def _combined(switch: Switch, needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def _check_simultaneous_changes(switch: Switch, needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject a switch that also changes the daemon implementation or the state store. Their checks need the running masters."""
     changes: dict[tuple[str, str], list[str]] = {}
     for host, found in facts.items():
@@ -233,12 +245,12 @@ def _combined(switch: Switch, needs: NeedsByHost, facts: FactsByHost) -> Iterato
         yield Problem(tuple(hosts), switch.variable, switch.value, f"{switch.action} cannot be combined with changing {change}.", fix)
 
 
-def _running_work(switch: Switch, facts: FactsByHost, accepted: bool) -> Iterator[Problem]:
+def _check_running_work(switch: Switch, facts: FactsByHost, accepted: bool) -> Iterator[Problem]:
     """Name the applications and drivers that stopping the workers would kill, or report that they are unknown."""
     leaders = applications.find_leaders(facts)
     drivers = [driver for leader in leaders for driver in leader["running_drivers"]]
-    kinds = (("applications", applications.applications(facts)), ("drivers", drivers))
-    lost = " and ".join(f"the {kind} {applications.names(items)}" for kind, items in kinds if items)
+    kinds = (("applications", applications.running_applications(facts)), ("drivers", drivers))
+    lost = " and ".join(f"the {kind} {applications.format_truncated_list(items)}" for kind, items in kinds if items)
     workers = tuple(host for host, found in facts.items() if "spark-worker.service" in found["daemons"])
     # Only the leader lists drivers without executors. An interrupted switch has already stopped the masters, so it has no leader.
     if workers and not leaders and not switch.resumed:

@@ -7,32 +7,32 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import (
-    as_variables,
-    key_values,
+    replace_keys_with_variables,
     sparkd_options,
+    variables_to_properties,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import line_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import minor_version
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
     NOT_SHOWN,
     Inventory,
     Problem,
-    meant_by,
-    show,
+    correct_typo,
+    format_value,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import ZOO_CFG, mapping
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import ZOO_CFG, variable_as_mapping
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import MIN_SECRET_BYTES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.keys import (
     BY_NAME,
     JWS_FILTER,
     JWS_KEY,
     Role,
-    find,
-    of_role,
+    find_key,
+    keys_for_role,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.security_keys import USERS_FILE, WEB_KEY_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.sources import InvalidValue, Layer, validate_layers
@@ -53,83 +53,86 @@ VALIDATED = (
 VALIDATED_UNLESS_ZERO = ("spark_silence_timeout_s", "spark_short_lease_ms")
 
 
-def check(inventory: Inventory) -> list[Problem]:
+def check_daemon_settings(inventory: Inventory) -> list[Problem]:
     """Return the problems with settings that the daemons would reject or silently ignore."""
-    hosts = [host for host in inventory.spark_hosts() if inventory.get(host, "spark_daemons") == "sparkd"]
+    hosts = [host for host in inventory.spark_hosts() if inventory.host_variable(host, "spark_daemons") == "sparkd"]
     refused = [
-        *_zookeeper(inventory),
-        *_forgotten_masters(inventory),
-        *(_rejected(inventory, hosts) if hosts else ()),
-        *_rest(inventory, bool(hosts)),
-        *_rotation(inventory, bool(hosts)),
-        *_cluster_secret(inventory, hosts),
+        *_check_zookeeper_properties(inventory),
+        *_check_forget_masters_option(inventory),
+        *(_check_settings_sparkd_rejects(inventory, hosts) if hosts else ()),
+        *_check_rest_authentication(inventory, bool(hosts)),
+        *_check_secret_rotation(inventory, bool(hosts)),
+        *_check_cluster_secret(inventory, hosts),
     ]
     named = {problem.variable for problem in refused}
-    found = [*(problem for problem in owned.check(inventory) if problem.variable not in named), *refused]
+    found = [*(problem for problem in owned.check_conflicting_settings(inventory) if problem.variable not in named), *refused]
     known = {problem.variable for problem in found}
-    return [*found, *(problem for problem in _missing(inventory, hosts) if problem.variable not in known)]
+    return [*found, *(problem for problem in _check_unimplemented_settings(inventory, hosts) if problem.variable not in known)]
 
 
-def _zookeeper(inventory: Inventory) -> Iterator[Problem]:
+def _check_zookeeper_properties(inventory: Inventory) -> Iterator[Problem]:
     """Find entries of zookeeper_properties that duplicate a setting of the role, or that the bundled ZooKeeper does not support."""
-    for value, hosts in inventory.by_value("zookeeper_properties", inventory.ensemble()):
-        for name, wanted in written(value).items() if isinstance(value, Mapping) else ():
+    for value, hosts in inventory.group_hosts_by_value("zookeeper_properties", inventory.zookeeper_hosts()):
+        for name, wanted in flatten_properties(value).items() if isinstance(value, Mapping) else ():
             if name in ZOO_CFG or name.startswith("server."):
                 variable = ZOO_CFG.get(name, "the group zookeeper")
                 yield Problem(
                     hosts,
                     f"zookeeper_properties, {name}",
-                    show(name, wanted),
+                    format_value(name, wanted),
                     "The role already writes this setting to zoo.cfg.",
                     f"set {variable} instead." if variable else "remove the setting, because the project requires a fixed value.",
                 )
 
-    inside = [host for host in inventory.ensemble() if inventory.get(host, "zookeeper_source") == "spark"]
-    for value, hosts in inventory.by_value("zookeeper_properties", inside):
-        if isinstance(value, Mapping) and "metricsProvider.className" in written(value):
+    inside = [host for host in inventory.zookeeper_hosts() if inventory.host_variable(host, "zookeeper_source") == "spark"]
+    for value, hosts in inventory.group_hosts_by_value("zookeeper_properties", inside):
+        if isinstance(value, Mapping) and "metricsProvider.className" in flatten_properties(value):
             yield Problem(
                 hosts,
                 "zookeeper_properties, metricsProvider.className",
-                show("", written(value)["metricsProvider.className"]),
+                format_value("", flatten_properties(value)["metricsProvider.className"]),
                 "The ZooKeeper bundled with Spark lacks this class and would not start.",
                 "set zookeeper_source: archive, which includes the class.",
             )
 
 
-def _layers(inventory: Inventory, host: str, role: Role) -> list[Layer]:
+def _sparkd_config_layers(inventory: Inventory, host: str, role: Role) -> list[Layer]:
     """Return the configuration layers that sparkd would read on a host, highest precedence first."""
-    environment = {entry.name: entry for entry in owned.environment(inventory, host) if entry.value}
+    environment = {entry.name: entry for entry in owned.environment_settings(inventory, host) if entry.value}
     found: list[Layer] = [
-        {entry.name: (entry.value or "", entry.source) for entry in owned.java_options(inventory, host, (role,))},
-        {name: (value, "spark_daemon_properties") for name, value in written(mapping(inventory, host, "spark_daemon_properties")).items()},
+        {entry.name: (entry.value or "", entry.source) for entry in owned.java_option_properties(inventory, host, (role,))},
+        {
+            name: (value, "spark_daemon_properties")
+            for name, value in flatten_properties(variable_as_mapping(inventory, host, "spark_daemon_properties")).items()
+        },
         {
             key.name: (entry.value or "", f"{entry.source}, {entry.name}")
-            for key in of_role(role)
-            if (entry := environment.get(key.variable()))
+            for key in keys_for_role(role)
+            if (entry := environment.get(key.environment_variable()))
         },
     ]
-    nonzero = [variable for variable in VALIDATED_UNLESS_ZERO if inventory.get(host, variable) not in (0, "0")]
+    nonzero = [variable for variable in VALIDATED_UNLESS_ZERO if inventory.host_variable(host, variable) not in (0, "0")]
     own = {
         name: (value, variable)
         for variable in (*VALIDATED, *nonzero)
-        if inventory.get(host, variable) not in (None, "")
-        for name, value in key_values(inventory.values[host], variable).items()
+        if inventory.host_variable(host, variable) not in (None, "")
+        for name, value in variables_to_properties(inventory.values[host], variable).items()
     }
     own |= {name: (value, SPARKD_OPTIONS[name]) for name, value in sparkd_options(inventory.values[host], role).items()}
-    defaults = written(mapping(inventory, host, "spark_defaults"))
+    defaults = flatten_properties(variable_as_mapping(inventory, host, "spark_defaults"))
     return [*found, own, {name: (value, "spark_defaults") for name, value in defaults.items() if name.startswith("spark.")}]
 
 
-def _rejected(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
+def _check_settings_sparkd_rejects(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
     """Find the settings that sparkd would reject."""
     inside = set(hosts)
     found: dict[tuple[str, str, str, str], list[str]] = {}
     protecting: set[str] = set()
     for role, group in GROUPS:
-        for host in inventory.members(group):
+        for host in inventory.hosts_in_group(group):
             if host not in inside:
                 continue
-            judged = validate_layers(role, _layers(inventory, host, role), {})
+            judged = validate_layers(role, _sparkd_config_layers(inventory, host, role), {})
             protecting |= {mistake.name for mistake in judged.unprotected}
             for mistake in (*judged.problems, *judged.unprotected):
                 if isinstance(mistake, InvalidValue) and mistake.name not in owned.KNOWN_AS:
@@ -137,86 +140,90 @@ def _rejected(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
                     if host not in named:
                         named.append(host)
     for (name, value, source, allowed), named in found.items():
-        place, why = source.partition(", under its old name")[0], _reason(inventory, allowed)
+        place, why = source.partition(", under its old name")[0], _reword_sparkd_reason(inventory, allowed)
         yield Problem(
             tuple(named),
             place if place.endswith(name) or ", SPARK_" in place else f"{place}, {name}",
-            show(name, value),
+            format_value(name, value),
             f"This security setting would have no effect: {why}."
             if name in protecting
             else f"sparkd does not start with this setting: {why}.",
-            _fix(inventory, name, place.partition(",")[0], f"not supported: {allowed}" if name in protecting else allowed),
+            _suggest_setting_fix(inventory, name, place.partition(",")[0], f"not supported: {allowed}" if name in protecting else allowed),
         )
 
 
-def _missing(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
+def _check_unimplemented_settings(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
     """Warn about settings that sparkd accepts but does not implement."""
     inside = set(hosts)
     found: dict[tuple[str, str, str, str], dict[str, None]] = {}
     for role, group in GROUPS:
-        for host in inventory.members(group):
-            for ignored in validate_layers(role, _layers(inventory, host, role), {}).missing if host in inside else ():
+        for host in inventory.hosts_in_group(group):
+            for ignored in validate_layers(role, _sparkd_config_layers(inventory, host, role), {}).missing if host in inside else ():
                 found.setdefault((ignored.name, ignored.text, ignored.source, ignored.allowed), {})[host] = None
     for (name, value, source, why), named in found.items():
         yield Problem(
             tuple(named),
             source if source.endswith(name) else f"{source}, {name}",
-            show(name, value),
-            f"This setting has no effect with sparkd: {_reason(inventory, why)}.",
-            f"remove it from {source.partition(',')[0]}{_or_apache(inventory)}.",
+            format_value(name, value),
+            f"This setting has no effect with sparkd: {_reword_sparkd_reason(inventory, why)}.",
+            f"remove it from {source.partition(',')[0]}{_apache_daemons_hint(inventory)}.",
             warning=True,
         )
 
 
-def _fix(inventory: Inventory, name: str, variable: str, allowed: str) -> str:
-    if not allowed.startswith("not supported:") and find(name) is not None:
+def _suggest_setting_fix(inventory: Inventory, name: str, variable: str, allowed: str) -> str:
+    if not allowed.startswith("not supported:") and find_key(name) is not None:
         return "correct the value, which is a number of milliseconds." if variable.endswith("_ms") else "correct the value."
-    if find(name) is None:
+    if find_key(name) is None:
         ours = VARIABLES.get(name, name.replace(".", "_"))
         if ours in inventory.specs:
             return f"set {ours} instead."
-        meant = meant_by(name, BY_NAME)
+        meant = correct_typo(name, BY_NAME)
         return f"use {meant}, or remove the setting from {variable}." if meant else f"remove the setting from {variable}."
     if variable == "spark_defaults":
-        return f"remove the setting from spark_defaults, which masters and workers also read{_or_apache(inventory)}."
-    return f"remove the setting from {variable}{_or_apache(inventory)}."
+        return f"remove the setting from spark_defaults, which masters and workers also read{_apache_daemons_hint(inventory)}."
+    return f"remove the setting from {variable}{_apache_daemons_hint(inventory)}."
 
 
-def _is_on(inventory: Inventory, variable: str) -> bool:
-    return any(as_bool(inventory.get(host, variable)) for host in inventory.spark_hosts()[:1])
+def _is_variable_enabled(inventory: Inventory, variable: str) -> bool:
+    return any(as_bool(inventory.host_variable(host, variable)) for host in inventory.spark_hosts()[:1])
 
 
-def _or_apache(inventory: Inventory) -> str:
+def _apache_daemons_hint(inventory: Inventory) -> str:
     """Return the advice to use Apache's daemons, or an empty string if the cluster's security settings need sparkd."""
-    return "" if _is_on(inventory, "cluster_secure") or _is_on(inventory, "zookeeper_tls") else ", or set spark_daemons: apache"
+    return (
+        ""
+        if _is_variable_enabled(inventory, "cluster_secure") or _is_variable_enabled(inventory, "zookeeper_tls")
+        else ", or set spark_daemons: apache"
+    )
 
 
-def _reason(inventory: Inventory, reason: str) -> str:
+def _reword_sparkd_reason(inventory: Inventory, reason: str) -> str:
     """Reword sparkd's reason for rejecting or ignoring a setting, so that its advice names inventory variables."""
-    secure = "cluster_secure already provides" if _is_on(inventory, "cluster_secure") else "cluster_secure: true provides"
+    secure = "cluster_secure already provides" if _is_variable_enabled(inventory, "cluster_secure") else "cluster_secure: true provides"
     for key, advice in (
         (WEB_KEY_FILE, "TLS for all web UIs. To use your own CA or certificates, set certificates_web_ca or certificates_provided"),
         (USERS_FILE, "logins. To define the users and their roles, set spark_web_users"),
     ):
         if f"; set {key}" in reason:
             return f"{reason.partition(f'; set {key}')[0]}; {secure} {advice}"
-    return reason if reason.startswith("no such key") else str(as_variables(reason))
+    return reason if reason.startswith("no such key") else str(replace_keys_with_variables(reason))
 
 
-def _forgotten_masters(inventory: Inventory) -> Iterator[Problem]:
+def _check_forget_masters_option(inventory: Inventory) -> Iterator[Problem]:
     """Reject spark_forget_masters for a master that is still in the inventory."""
-    for host in inventory.members("spark_masters"):
-        url = f"spark://{inventory.get(host, 'cluster_address')}:{inventory.get(host, 'spark_master_port')}"
-        for name in map(str, as_list(inventory.get(host, "spark_forget_masters")) or ()):
+    for host in inventory.hosts_in_group("spark_masters"):
+        url = f"spark://{inventory.host_variable(host, 'cluster_address')}:{inventory.host_variable(host, 'spark_master_port')}"
+        for name in map(str, as_list(inventory.host_variable(host, "spark_forget_masters")) or ()):
             if select_masters([url], name):
                 problem = f"This is the address of {host}, which is in the group spark_masters."
                 fix = f"remove {host} from the group, or run without spark_forget_masters."
                 yield Problem((host,), "spark_forget_masters", name, problem, fix)
 
 
-def _cluster_secret(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
+def _check_cluster_secret(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
     """Reject a cluster secret that the daemons cannot load, because a rotation to that secret could never complete."""
-    for value, same in inventory.by_value("sparkd_cluster_secret", hosts):
+    for value, same in inventory.group_hosts_by_value("sparkd_cluster_secret", hosts):
         text = str(value or "").strip()
         if value and (len(text) < MIN_SECRET_BYTES or not text.isascii() or SEPARATOR in text):
             problem = f"The secret must have at least {MIN_SECRET_BYTES} ASCII characters, and no empty line."
@@ -224,24 +231,28 @@ def _cluster_secret(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Prob
             yield Problem(same, "sparkd_cluster_secret", NOT_SHOWN, problem, fix)
 
 
-def _rotation(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
+def _check_secret_rotation(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
     """Reject sparkd_rotate for a secret that is set in the inventory. The inventory's value would override the newly generated secret."""
     found: dict[tuple[str, str], list[str]] = {}
     for host in inventory.spark_hosts():
-        if not (rotate := as_list(inventory.get(host, "sparkd_rotate"))):
+        if not (rotate := as_list(inventory.host_variable(host, "sparkd_rotate"))):
             continue
         if not sparkd:
             problem = "Only sparkd has generated secrets, so nothing would be replaced."
             fix = "run without sparkd_rotate. To replace the REST key of Apache's Master, change it in spark_rest_filters."
-            yield Problem((host,), "sparkd_rotate", show("", rotate), problem, fix)
+            yield Problem((host,), "sparkd_rotate", format_value("", rotate), problem, fix)
             return
-        filters = written(mapping(inventory, host, "spark_rest_filters"))
+        filters = flatten_properties(variable_as_mapping(inventory, host, "spark_rest_filters"))
         for secret, variable, value in (
-            ("cluster", "sparkd_cluster_secret", inventory.get(host, "sparkd_cluster_secret")),
-            ("spark", "spark_auth_secret", inventory.get(host, "spark_auth_secret")),
-            ("rest", "sparkd_rest_key", inventory.get(host, "sparkd_rest_key")),
+            ("cluster", "sparkd_cluster_secret", inventory.host_variable(host, "sparkd_cluster_secret")),
+            ("spark", "spark_auth_secret", inventory.host_variable(host, "spark_auth_secret")),
+            ("rest", "sparkd_rest_key", inventory.host_variable(host, "sparkd_rest_key")),
             ("rest", "spark_rest_filters", filters.get(f"{JWS_FILTER}.secretKey")),
-            ("rest", "spark_daemon_properties", written(mapping(inventory, host, "spark_daemon_properties")).get(JWS_KEY)),
+            (
+                "rest",
+                "spark_daemon_properties",
+                flatten_properties(variable_as_mapping(inventory, host, "spark_daemon_properties")).get(JWS_KEY),
+            ),
         ):
             if value and secret in rotate:
                 found.setdefault((secret, variable), []).append(host)
@@ -255,25 +266,25 @@ def _rotation(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
         )
 
 
-def _rest(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
+def _check_rest_authentication(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
     """Reject REST submission without an authentication filter, because any client could then run code as the Spark user.
 
     sparkd always authenticates with its own key and supports only JWSFilter.
     """
     if sparkd:
-        for value, hosts in inventory.by_value("spark_rest_filters", inventory.members("spark_masters")):
+        for value, hosts in inventory.group_hosts_by_value("spark_rest_filters", inventory.hosts_in_group("spark_masters")):
             unknown = sorted(set(value) - {JWS_FILTER}) if isinstance(value, dict) else []
             if unknown:
                 yield Problem(
                     hosts,
                     "spark_rest_filters",
-                    name_list(unknown),
+                    format_name_list(unknown),
                     f"sparkd cannot load Java filter classes. It supports only {JWS_FILTER}.",
-                    f"remove the filter (sparkd verifies tokens with its own key){_or_apache(inventory)}.",
+                    f"remove the filter (sparkd verifies tokens with its own key){_apache_daemons_hint(inventory)}.",
                 )
         return
-    on = [host for host in inventory.members("spark_masters") if as_bool(inventory.get(host, "spark_rest_enabled", False))]
-    unfiltered = [host for host in on if line_of(inventory.get(host, "spark_version")) == "3.5"]
+    on = [host for host in inventory.hosts_in_group("spark_masters") if as_bool(inventory.host_variable(host, "spark_rest_enabled", False))]
+    unfiltered = [host for host in on if minor_version(inventory.host_variable(host, "spark_version")) == "3.5"]
     if unfiltered:
         yield Problem(
             tuple(unfiltered),
@@ -283,7 +294,7 @@ def _rest(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
             "Spark user.",
             "set spark_rest_enabled: false, or set spark_daemons: sparkd, which requires a token with every Spark version.",
         )
-    open_hosts = [host for host in on if host not in unfiltered and not inventory.get(host, "spark_rest_filters")]
+    open_hosts = [host for host in on if host not in unfiltered and not inventory.host_variable(host, "spark_rest_filters")]
     if open_hosts:
         yield Problem(
             tuple(open_hosts),

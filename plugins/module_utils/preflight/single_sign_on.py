@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 
 ISSUER = "spark_oidc_issuer"
 #: The claims that many providers let users edit.
 EDITABLE_CLAIMS = ("name", "nickname", "given_name", "family_name", "preferred_username")
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_oidc_settings(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems with single sign-on."""
-    masters = inventory.members("spark_masters")
-    hosts = [host for host in masters if inventory.get(host, ISSUER)]
+    masters = inventory.hosts_in_group("spark_masters")
+    hosts = [host for host in masters if inventory.host_variable(host, ISSUER)]
     yield from _check_secure_cluster(inventory, hosts)
     yield from _check_audience(inventory, masters)
     yield from _check_name_claim(inventory, hosts)
@@ -24,43 +24,43 @@ def check(inventory: Inventory) -> Iterator[Problem]:
 
 
 def _check_secure_cluster(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
-    open_hosts = [host for host in hosts if not as_bool(inventory.get(host, "cluster_secure", False))]
-    for value, same in inventory.by_value(ISSUER, open_hosts):
+    open_hosts = [host for host in hosts if not as_bool(inventory.host_variable(host, "cluster_secure", False))]
+    for value, same in inventory.group_hosts_by_value(ISSUER, open_hosts):
         fix = "set cluster_secure: true, or remove the variable."
-        yield Problem(same, ISSUER, show("", value), "Single sign-on needs a secure cluster.", fix)
+        yield Problem(same, ISSUER, format_value("", value), "Single sign-on needs a secure cluster.", fix)
 
 
 def _check_audience(inventory: Inventory, masters: Sequence[str]) -> Iterator[Problem]:
     variable = "spark_oidc_audience"
-    for value, same in inventory.by_value(variable, masters):
-        with_issuer = tuple(host for host in same if inventory.get(host, ISSUER))
+    for value, same in inventory.group_hosts_by_value(variable, masters):
+        with_issuer = tuple(host for host in same if inventory.host_variable(host, ISSUER))
         without_issuer = tuple(host for host in same if host not in with_issuer)
         if value and without_issuer:
             problem = f"This variable has no effect without {ISSUER}."
-            yield Problem(without_issuer, variable, show("", value), problem, f"set {ISSUER}.", warning=True)
+            yield Problem(without_issuer, variable, format_value("", value), problem, f"set {ISSUER}.", warning=True)
         elif not value and with_issuer:
             fix = "set it to the cluster's client id at the provider."
-            yield Problem(with_issuer, variable, show("", value), f"{ISSUER} needs an audience.", fix)
+            yield Problem(with_issuer, variable, format_value("", value), f"{ISSUER} needs an audience.", fix)
 
 
 def _check_name_claim(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
-    for value, same in inventory.by_value("spark_oidc_name_claim", hosts):
+    for value, same in inventory.group_hosts_by_value("spark_oidc_name_claim", hosts):
         if value in EDITABLE_CLAIMS:
             problem = "If the provider lets users edit this claim, any user can log in as any entry of spark_web_users."
             fix = "use email or sub, unless only administrators can change the claim."
-            yield Problem(same, "spark_oidc_name_claim", show("", value), problem, fix, warning=True)
+            yield Problem(same, "spark_oidc_name_claim", format_value("", value), problem, fix, warning=True)
 
 
 def _check_group_names(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
     for variable in ("spark_oidc_viewer_groups", "spark_oidc_operator_groups"):
-        for value, same in inventory.by_value(variable, hosts):
+        for value, same in inventory.group_hosts_by_value(variable, hosts):
             if any("," in str(group) for group in as_list(value) or ()):
                 fix = "let the provider send short names or ids."
-                yield Problem(same, variable, show("", value), "A group's name must not contain a comma.", fix)
+                yield Problem(same, variable, format_value("", value), "A group's name must not contain a comma.", fix)
 
 
 def _check_ca_file(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
-    for value, same in inventory.by_value("spark_oidc_ca_file", hosts):
+    for value, same in inventory.group_hosts_by_value("spark_oidc_ca_file", hosts):
         if value and (not str(value).startswith("/") or str(value).startswith(("/tmp/", "/var/tmp/"))):  # noqa: S108
             fix = "use an absolute path outside /tmp and /var/tmp."
-            yield Problem(same, "spark_oidc_ca_file", show("", value), "The master's unit cannot read this path.", fix)
+            yield Problem(same, "spark_oidc_ca_file", format_value("", value), "The master's unit cannot read this path.", fix)

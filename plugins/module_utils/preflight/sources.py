@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, parse_checksum
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 
 #: Maps a variable to the variable that selects the source, and to the sources that use it.
 OF_SOURCE = {
@@ -32,67 +32,81 @@ NEEDS = {
 }
 
 
-def check(inventory: Inventory) -> list[Problem]:
+def check_software_sources(inventory: Inventory) -> list[Problem]:
     """Return the problems with variables that a source requires or ignores."""
-    return [*_missing(inventory), *_unused(inventory), *_extra(inventory), *_runtimes(inventory), *_extra_pythons(inventory)]
+    return [
+        *_check_required_variables(inventory),
+        *_check_unused_variables(inventory),
+        *_check_extra_version_checksums(inventory),
+        *_check_python_and_java_sources(inventory),
+        *_check_extra_python_versions(inventory),
+    ]
 
 
-def _extra_pythons(inventory: Inventory) -> Iterator[Problem]:
+def _check_extra_python_versions(inventory: Inventory) -> Iterator[Problem]:
     """Check the entries of python_extra_versions. Hosts need the same versions, but another architecture needs other archives."""
     variable = python_extras.VARIABLE
     first_hosts: dict[tuple[str, ...], str] = {}
-    for value, hosts in inventory.by_value(variable, inventory.spark_hosts()):
+    for value, hosts in inventory.group_hosts_by_value(variable, inventory.spark_hosts()):
         try:
-            first_hosts.setdefault(tuple(python_extras.versions(as_list(value) or ())), hosts[0])
+            first_hosts.setdefault(tuple(python_extras.listed_versions(as_list(value) or ())), hosts[0])
         except python_extras.EntryError as error:
-            yield Problem(hosts, variable, show(variable, value), error.problem, error.fix)
+            yield Problem(hosts, variable, format_value(variable, value), error.problem, error.fix)
     if len(first_hosts) > 1:
         listing = "; ".join(f"[{', '.join(versions)}] on {host}" for versions, host in first_hosts.items())
         problem = "All Spark hosts need the same versions."
         yield Problem(tuple(first_hosts.values()), variable, listing, problem, "set the variable in group_vars/all.")
 
 
-def _runtimes(inventory: Inventory) -> Iterator[Problem]:
+def _check_python_and_java_sources(inventory: Inventory) -> Iterator[Problem]:
     """Check python_version, and the checksums of python_archive and java_archive."""
-    for value, hosts in inventory.by_value("python_version", inventory.cluster_hosts()):
+    for value, hosts in inventory.group_hosts_by_value("python_version", inventory.cluster_hosts()):
         if value and str(value) not in PYTHONS:
-            problem = f"The supported versions are {name_list(PYTHONS)}."
-            yield Problem(hosts, "python_version", show("", value), problem, "choose one of them, or remove the variable.")
+            problem = f"The supported versions are {format_name_list(PYTHONS)}."
+            yield Problem(hosts, "python_version", format_value("", value), problem, "choose one of them, or remove the variable.")
     for archive in ("python_archive", "java_archive"):
         variable = f"{archive}_checksum"
-        for value, hosts in inventory.by_value(variable, [host for host in inventory.cluster_hosts() if inventory.get(host, archive)]):
+        for value, hosts in inventory.group_hosts_by_value(
+            variable, [host for host in inventory.cluster_hosts() if inventory.host_variable(host, archive)]
+        ):
             try:
                 parse_checksum(str(value or ""))
             except ArtifactError:
                 fix = "set it to sha256: followed by the 64 digits that sha256sum prints for the archive."
                 yield Problem(hosts, variable, str(value or ""), f"{archive} requires a valid checksum.", fix)
     if both := tuple(
-        host for host in inventory.cluster_hosts() if inventory.get(host, "java_archive") and inventory.get(host, "java_home")
+        host
+        for host in inventory.cluster_hosts()
+        if inventory.host_variable(host, "java_archive") and inventory.host_variable(host, "java_home")
     ):
         problem = "This variable has no effect while java_home is set."
         yield Problem(both, "java_archive", "set", problem, "remove java_home or java_archive.", warning=True)
 
 
-def _missing(inventory: Inventory) -> Iterator[Problem]:
+def _check_required_variables(inventory: Inventory) -> Iterator[Problem]:
     for (source, kind), (variable, fix) in NEEDS.items():
-        hosts = [host for host in inventory.spark_hosts() if inventory.get(host, source) == kind and not inventory.get(host, variable)]
+        hosts = [
+            host
+            for host in inventory.spark_hosts()
+            if inventory.host_variable(host, source) == kind and not inventory.host_variable(host, variable)
+        ]
         if hosts:
             yield Problem(tuple(hosts), variable, "", f"This variable is required when {source} is {kind}.", f"{fix}.")
 
 
-def _unused(inventory: Inventory) -> Iterator[Problem]:
+def _check_unused_variables(inventory: Inventory) -> Iterator[Problem]:
     for variable, (source, kinds) in OF_SOURCE.items():
         hosts = [
             host
             for host in inventory.cluster_hosts()
-            if inventory.given[host].get(variable) and str(inventory.get(host, source, kinds[0])) not in kinds
+            if inventory.given[host].get(variable) and str(inventory.host_variable(host, source, kinds[0])) not in kinds
         ]
         if hosts:
-            value = show(variable, inventory.given[hosts[0]][variable])
-            problem = f"This variable has no effect while {source} is {inventory.get(hosts[0], source)}."
+            value = format_value(variable, inventory.given[hosts[0]][variable])
+            problem = f"This variable has no effect while {source} is {inventory.host_variable(hosts[0], source)}."
             yield Problem(tuple(hosts), variable, value, problem, f"set {source}: {kinds[0]}, or remove the variable.", warning=True)
-    inside = [host for host in inventory.ensemble() if inventory.get(host, "zookeeper_source") == "spark"]
-    asked = [host for host in inside if as_bool(inventory.get(host, "zookeeper_admin_enabled"))]
+    inside = [host for host in inventory.zookeeper_hosts() if inventory.host_variable(host, "zookeeper_source") == "spark"]
+    asked = [host for host in inside if as_bool(inventory.host_variable(host, "zookeeper_admin_enabled"))]
     if asked:
         problem = "The ZooKeeper bundled with Spark has no AdminServer, so nothing will listen on the admin port."
         yield Problem(
@@ -100,13 +114,13 @@ def _unused(inventory: Inventory) -> Iterator[Problem]:
         )
 
 
-def _extra(inventory: Inventory) -> Iterator[Problem]:
+def _check_extra_version_checksums(inventory: Inventory) -> Iterator[Problem]:
     """Find extra Spark versions whose download the controller could not verify."""
-    for versions, hosts in inventory.by_value("spark_extra_versions", inventory.spark_hosts()):
-        if not isinstance(versions, list) or not inventory.checksums or inventory.get(hosts[0], "spark_source") == "archive":
+    for versions, hosts in inventory.group_hosts_by_value("spark_extra_versions", inventory.spark_hosts()):
+        if not isinstance(versions, list) or not inventory.checksums or inventory.host_variable(hosts[0], "spark_source") == "archive":
             continue
-        given = inventory.get(hosts[0], "spark_extra_checksums")
+        given = inventory.host_variable(hosts[0], "spark_extra_checksums")
         for version in map(str, versions):
             if version not in inventory.checksums and version not in (given or {}):
                 fix = f'set spark_extra_checksums: {{"{version}": "sha256:..."}}; scripts/spark-checksum {version} prints the checksum.'
-                yield Problem(hosts, "spark_extra_versions", show("", version), "No checksum is known for this version.", fix)
+                yield Problem(hosts, "spark_extra_versions", format_value("", version), "No checksum is known for this version.", fix)

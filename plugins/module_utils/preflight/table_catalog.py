@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import GROUP
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, format_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.settings import NO_CATALOG, PASSWORD_VARIABLE, URL_VARIABLE
 
@@ -34,16 +34,16 @@ _SESSION_PLUGIN_KEY = re.compile(r"spark\.sql\.catalog\.spark_catalog")
 _DELEGATING_PLUGINS = ("DeltaCatalog", "HoodieCatalog", "JDBCTableCatalog")
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_catalog_settings(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems of the catalog's variables, and of a warehouse that outlasts its catalog."""
-    for value, hosts in inventory.by_value(URL_VARIABLE, inventory.spark_hosts()):
-        url = settings.url_of(inventory.values[hosts[0]])
+    for value, hosts in inventory.group_hosts_by_value(URL_VARIABLE, inventory.spark_hosts()):
+        url = settings.catalog_url(inventory.values[hosts[0]])
         if url:
             yield from _check_url(url, hosts)
-            yield from _check_other_variables(inventory, hosts)
-            yield from _check_properties(inventory, hosts)
+            yield from _check_password_and_warehouse(inventory, hosts)
+            yield from _check_overriding_properties(inventory, hosts)
         elif not value:
-            yield from _check_temporary_catalog(inventory, hosts)
+            yield from _check_warehouse_has_catalog(inventory, hosts)
 
 
 def _check_url(url: str, hosts: tuple[str, ...]) -> Iterator[Problem]:
@@ -52,24 +52,26 @@ def _check_url(url: str, hosts: tuple[str, ...]) -> Iterator[Problem]:
     except settings.PasswordInUrlError as error:
         yield Problem(hosts, URL_VARIABLE, NOT_SHOWN, str(error), f"remove the password from the URL, and set {PASSWORD_VARIABLE}.")
     except ValueError as error:
-        yield Problem(hosts, URL_VARIABLE, show(URL_VARIABLE, url), str(error), f"write {_EXAMPLE}, or {NO_CATALOG} for no catalog.")
+        yield Problem(
+            hosts, URL_VARIABLE, format_value(URL_VARIABLE, url), str(error), f"write {_EXAMPLE}, or {NO_CATALOG} for no catalog."
+        )
 
 
-def _check_other_variables(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_password_and_warehouse(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
     host = hosts[0]
-    if inventory.get(host, PASSWORD_VARIABLE, "unknown") in (None, ""):
+    if inventory.host_variable(host, PASSWORD_VARIABLE, "unknown") in (None, ""):
         fix = "set it to the password of the database's user, from the inventory's vault."
         yield Problem(hosts, PASSWORD_VARIABLE, "not set", f"{URL_VARIABLE} needs a password.", fix)
-    if not inventory.get(host, "spark_warehouse_dir"):
+    if not inventory.host_variable(host, "spark_warehouse_dir"):
         problem = "The catalog would record a driver's temporary directory as the location of all tables."
         yield Problem(hosts, "spark_warehouse_dir", "not set", problem, f"set it to a shared directory or a URL; see {MANUAL}.")
 
 
-def _check_properties(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_overriding_properties(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
     """Reject the remains of a hand-written catalog, which would override the variables."""
     for variable in ("spark_defaults", "spark_connect_properties"):
-        for _, same in inventory.by_value(variable, hosts):
-            properties = written(owned.mapping(inventory, same[0], variable))
+        for _, same in inventory.group_hosts_by_value(variable, hosts):
+            properties = flatten_properties(owned.variable_as_mapping(inventory, same[0], variable))
             keys = [key for key in _CONNECTION_KEYS if key in properties]
             if properties.get(settings.IMPLEMENTATION_KEY, "hive") != "hive":
                 keys.append(settings.IMPLEMENTATION_KEY)
@@ -78,10 +80,10 @@ def _check_properties(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[
                 yield Problem(same, variable, "", problem, "remove them. The catalog keeps its tables if the URL names the same database.")
 
 
-def _check_temporary_catalog(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_warehouse_has_catalog(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
     """Reject a warehouse without a catalog if the cluster has Delta Lake or Connect servers, and otherwise warn."""
-    servers = [host for host in hosts if host in inventory.members(GROUP)]
-    affected = tuple(host for host in servers or hosts if _has_warehouse(inventory, host) and not _has_lasting_catalog(inventory, host))
+    servers = [host for host in hosts if host in inventory.hosts_in_group(GROUP)]
+    affected = tuple(host for host in servers or hosts if _has_warehouse(inventory, host) and not _has_persistent_catalog(inventory, host))
     if not affected:
         return
     forgets = "Each job, and a Connect server after each restart," if servers else "Each job"
@@ -94,24 +96,26 @@ def _check_temporary_catalog(inventory: Inventory, hosts: tuple[str, ...]) -> It
     yield Problem(affected, URL_VARIABLE, "not set", problem, fix, warning=not is_error)
 
 
-def _properties(inventory: Inventory, host: str) -> dict[str, str]:
+def _host_spark_properties(inventory: Inventory, host: str) -> dict[str, str]:
     """Return the user's properties for a host's Connect server, or else for its applications."""
-    properties = dict(written(owned.mapping(inventory, host, "spark_defaults")))
-    if host in inventory.members(GROUP):
-        properties |= written(owned.mapping(inventory, host, "spark_connect_properties"))
+    properties = dict(flatten_properties(owned.variable_as_mapping(inventory, host, "spark_defaults")))
+    if host in inventory.hosts_in_group(GROUP):
+        properties |= flatten_properties(owned.variable_as_mapping(inventory, host, "spark_connect_properties"))
     return properties
 
 
 def _has_warehouse(inventory: Inventory, host: str) -> bool:
-    return bool(inventory.get(host, "spark_warehouse_dir")) or WAREHOUSE_KEY in _properties(inventory, host)
+    return bool(inventory.host_variable(host, "spark_warehouse_dir")) or WAREHOUSE_KEY in _host_spark_properties(inventory, host)
 
 
-def _has_lasting_catalog(inventory: Inventory, host: str) -> bool:
-    properties = _properties(inventory, host)
+def _has_persistent_catalog(inventory: Inventory, host: str) -> bool:
+    properties = _host_spark_properties(inventory, host)
     plugin_key = _SESSION_PLUGIN_KEY if connectors.has_delta(inventory.values[host]) else _CATALOG_PLUGIN_KEY
     if any(plugin_key.fullmatch(key) and not name.endswith(_DELEGATING_PLUGINS) for key, name in properties.items()):
         return True
     if properties.get(settings.IMPLEMENTATION_KEY) != "hive":
         return False
-    has_hive_site = "hive-site.xml" in owned.mapping(inventory, host, "spark_conf_files") or inventory.get(host, "spark_hadoop_conf_dir")
+    has_hive_site = "hive-site.xml" in owned.variable_as_mapping(inventory, host, "spark_conf_files") or inventory.host_variable(
+        host, "spark_hadoop_conf_dir"
+    )
     return bool(has_hive_site) or any(map(_HIVE_SERVER_KEY.search, properties))

@@ -18,7 +18,7 @@ def skipped_tag_problems(
     skipped = [tag for tag in ZOOKEEPER_TAGS if tag in skip_tags]
     selected = [tag for tag in DEPENDENT_TAGS if tag in run_tags or "all" in run_tags or "tagged" in run_tags]
     remaining = [tag for tag in selected if tag not in skip_tags]
-    if skipped and remaining and any(host in hosts for host in inventory.ensemble()):
+    if skipped and remaining and any(host in hosts for host in inventory.zookeeper_hosts()):
         yield Problem(
             (),
             "--skip-tags",

@@ -27,39 +27,39 @@ class TemplateCache(Generic[T]):
         self._names: dict[int, tuple[Any, frozenset[str]]] = {}
         self._results: dict[Any, tuple[Any, T]] = {}
 
-    def get(self, name: str, scope: Mapping[str, Any], evaluate: Callable[[str], T]) -> T:
+    def get_or_evaluate(self, name: str, scope: Mapping[str, Any], evaluate: Callable[[str], T]) -> T:
         """Return ``evaluate(name)`` for the host whose variables are ``scope``, or an earlier result with the same inputs."""
         value = scope[name]
-        inputs = self._inputs(value, scope)
+        inputs = self._referenced_variables(value, scope)
         # Compare group_names by value instead of by identity, because Ansible builds a new list for each host.
         key = (name, id(value), *((other, tuple(item) if other == "group_names" else id(item)) for other, item in inputs.items()))
         if key not in self._results:
             self._results[key] = (inputs, evaluate(name))
         return self._results[key][1]
 
-    def _inputs(self, value: Any, scope: Mapping[str, Any]) -> dict[str, Any]:
+    def _referenced_variables(self, value: Any, scope: Mapping[str, Any]) -> dict[str, Any]:
         inputs: dict[str, Any] = {}
-        pending = list(self._mentioned(value))
+        pending = list(self._cached_template_identifiers(value))
         while pending:
             name = pending.pop()
             if name in scope and name not in inputs:
                 inputs[name] = scope[name]
                 # Facts and Ansible's host lists contain no templates, and hostvars is expensive to traverse.
                 if name not in ("hostvars", "groups", "ansible_facts"):
-                    pending += self._mentioned(scope[name])
+                    pending += self._cached_template_identifiers(scope[name])
         return inputs
 
-    def _mentioned(self, value: Any) -> frozenset[str]:
+    def _cached_template_identifiers(self, value: Any) -> frozenset[str]:
         if id(value) not in self._names:
-            self._names[id(value)] = (value, _identifiers(value))
+            self._names[id(value)] = (value, _template_identifiers(value))
         return self._names[id(value)][1]
 
 
-def _identifiers(value: Any) -> frozenset[str]:
+def _template_identifiers(value: Any) -> frozenset[str]:
     """Return every word in a value's templates that could name a variable."""
     if isinstance(value, str):
         if "{{" not in value and "{%" not in value:
             return frozenset()
         return frozenset(_IDENTIFIER.findall(value)) | ({"inventory_hostname"} if _INDIRECT.search(value) else frozenset())
     items = [*value, *value.values()] if isinstance(value, Mapping) else value if isinstance(value, list | tuple | set) else ()
-    return frozenset[str]().union(*map(_identifiers, items))
+    return frozenset[str]().union(*map(_template_identifiers, items))

@@ -6,9 +6,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import keys_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import keys_for_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, abbreviated, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
+    Inventory,
+    Problem,
+    expand_abbreviated_name,
+    format_value,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import ENVIRONMENT, OBSOLETE, PROPERTIES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.keys import BY_NAME
@@ -36,15 +41,15 @@ OF_GROUP = {
 }
 
 
-def _squashed(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return re.sub(r"[\W_]", "", name).lower()
 
 
-_PROPERTIES = {_squashed(name): name for name in (*PROPERTIES, *(name for name in BY_NAME if name.startswith(owned.OF_DAEMONS)))}
-_ZOO_CFG = {_squashed(f"zookeeper_{name}"): variable for name, variable in owned.ZOO_CFG.items() if variable}
+_PROPERTIES = {_normalize_name(name): name for name in (*PROPERTIES, *(name for name in BY_NAME if name.startswith(owned.OF_DAEMONS)))}
+_ZOO_CFG = {_normalize_name(f"zookeeper_{name}"): variable for name, variable in owned.ZOO_CFG.items() if variable}
 
 
-def advice(name: str, value: Any, specs: Mapping[str, Any]) -> str | None:
+def advice_for_unknown_variable(name: str, value: Any, specs: Mapping[str, Any]) -> str | None:
     """Return what to do about an unknown variable that is meant to configure the cluster, or None if it is unrelated."""
     lower = name.lower()
     if name in _ADDRESSES or not (name in ENVIRONMENT or re.match(r"(?:py)?sparkd?[_.-]|zookeeper[_.-]", lower)):
@@ -52,18 +57,23 @@ def advice(name: str, value: Any, specs: Mapping[str, Any]) -> str | None:
     if instead := OBSOLETE.get(name.upper()):
         return f"set {instead}."
     words = re.split(r"[_.-]", lower)
-    setting = name if name.startswith("spark.") else name.upper() if name.upper() in ENVIRONMENT else _PROPERTIES.get(_squashed(name))
-    ours = (owned.ARGUMENTS | owned.BETTER_AS | owned.KNOWN_AS | keys_of("spark_python")).get(setting or "")
-    meant = ours or _respelled(words, specs) or _ZOO_CFG.get(_squashed(name)) or _settings_variable(words, value)
+    setting = name if name.startswith("spark.") else name.upper() if name.upper() in ENVIRONMENT else _PROPERTIES.get(_normalize_name(name))
+    ours = (owned.ARGUMENTS | owned.BETTER_AS | owned.KNOWN_AS | keys_for_variables("spark_python")).get(setting or "")
+    meant = (
+        ours
+        or _find_variable_with_same_words(words, specs)
+        or _ZOO_CFG.get(_normalize_name(name))
+        or _guess_settings_variable(words, value)
+    )
     if not meant and setting:
-        setting = _PROPERTIES.get(_squashed(setting), setting)
-        return f"set {setting} in {_container(setting)}."
+        setting = _PROPERTIES.get(_normalize_name(setting), setting)
+        return f"set {setting} in {_variable_for_setting(setting)}."
     if not meant and lower.startswith(PREFIXES):
-        meant = abbreviated(lower, specs)
+        meant = expand_abbreviated_name(lower, specs)
     return f"did you mean {meant}?" if meant else None
 
 
-def _container(setting: str) -> str:
+def _variable_for_setting(setting: str) -> str:
     """Return the variable in which a property or an environment variable belongs."""
     if setting in ENVIRONMENT:
         return "spark_environment"
@@ -72,15 +82,15 @@ def _container(setting: str) -> str:
     return "spark_daemon_properties" if setting.startswith(owned.OF_DAEMONS) else "spark_defaults"
 
 
-def _respelled(words: list[str], specs: Mapping[str, Any]) -> str | None:
+def _find_variable_with_same_words(words: list[str], specs: Mapping[str, Any]) -> str | None:
     """Return the variable that has the same words, apart from case, separators, order and words such as "extra"."""
     kept = [word for word in words if word not in _ADDITIONS]
     return next(
-        (name for name in specs if sorted(name.split("_")) in (sorted(words), sorted(kept)) or _squashed(name) == "".join(kept)), None
+        (name for name in specs if sorted(name.split("_")) in (sorted(words), sorted(kept)) or _normalize_name(name) == "".join(kept)), None
     )
 
 
-def _settings_variable(words: list[str], value: Any) -> str | None:
+def _guess_settings_variable(words: list[str], value: Any) -> str | None:
     """Return this project's variable that a generic name probably means, such as spark_defaults for spark_conf, or None."""
     rest = set(words[1:]) - _ADDITIONS
     if not isinstance(value, Mapping | list) or not rest or not rest <= _ENVIRONMENT_WORDS | _SETTINGS_WORDS:
@@ -90,10 +100,10 @@ def _settings_variable(words: list[str], value: Any) -> str | None:
     return "spark_environment" if rest & _ENVIRONMENT_WORDS else "spark_defaults"
 
 
-def on_other_hosts(inventory: Inventory) -> Iterator[Problem]:
+def check_variables_on_wrong_hosts(inventory: Inventory) -> Iterator[Problem]:
     """Warn about variables that are set only on hosts that do not read them."""
     for group, pattern in OF_GROUP.items():
-        members = inventory.members(group)
+        members = inventory.hosts_in_group(group)
         for name in filter(pattern.fullmatch, inventory.specs if members else ()):
             if name in inventory.referenced or any(name in inventory.given.get(host, ()) for host in members):
                 continue
@@ -101,7 +111,7 @@ def on_other_hosts(inventory: Inventory) -> Iterator[Problem]:
                 yield Problem(
                     hosts,
                     name,
-                    show(name, inventory.given[hosts[0]][name]),
+                    format_value(name, inventory.given[hosts[0]][name]),
                     f"Only the hosts of the group {group} read this variable, and it is set for none of them.",
                     f"move it to group_vars/{group}.yml.",
                     warning=True,

@@ -7,16 +7,16 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_float, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability, unused
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
     Inventory,
     Problem,
-    meant_by,
-    nearest,
-    show,
+    correct_typo,
+    find_most_similar_name,
+    format_value,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.byte_sizes import is_memory_size
 
@@ -67,17 +67,17 @@ COMMON_PREFIXES = ("lock_", "new_", "reboot_", "service_")
 def check_values(inventory: Inventory) -> list[Problem]:
     """Return the problems of single values."""
     if not any(LAB_MARK in given for given in inventory.given.values()):
-        inventory = inventory.without(LAB)
+        inventory = inventory.drop_variables_with_prefix(LAB)
     return [
-        *_unknown_names(inventory),
-        *unused.on_other_hosts(inventory),
-        *_untemplatable(inventory),
-        *_types(inventory),
-        *_differing(inventory),
+        *_check_unknown_variables(inventory),
+        *unused.check_variables_on_wrong_hosts(inventory),
+        *_check_broken_templates(inventory),
+        *_check_types_and_ranges(inventory),
+        *_check_cluster_wide_variables(inventory),
     ]
 
 
-def _unknown_names(inventory: Inventory) -> Iterable[Problem]:
+def _check_unknown_variables(inventory: Inventory) -> Iterable[Problem]:
     """Find typos in variable names, and unknown variables that are meant to configure the cluster.
 
     Other unknown variables are accepted, because they may belong to the user or to other roles.
@@ -89,21 +89,21 @@ def _unknown_names(inventory: Inventory) -> Iterable[Problem]:
             if name not in inventory.specs and not name.startswith(option_values.DRILL_OVERRIDES) and name not in inventory.other_variables:
                 hosts_of.setdefault(name, []).append(host)
     for name, hosts in sorted(hosts_of.items()):
-        typo = meant_by(name, inventory.specs)
+        typo = correct_typo(name, inventory.specs)
         value = inventory.given[hosts[0]][name]
-        advice = f"did you mean {typo}?" if typo else unused.advice(name, value, inventory.specs)
+        advice = f"did you mean {typo}?" if typo else unused.advice_for_unknown_variable(name, value, inventory.specs)
         if advice and name not in inventory.referenced:
             yield Problem(
                 tuple(hosts),
                 name,
-                show(next(filter(is_secret, re.findall(r"\w+", advice)), name), value),
+                format_value(next(filter(is_secret, re.findall(r"\w+", advice)), name), value),
                 "No role uses a variable of this name, so it would have no effect.",
                 f"{advice} If the name is intentional, add it to preflight_other_variables.",
                 warning=typo is None or typo.startswith(COMMON_PREFIXES),
             )
 
 
-def _untemplatable(inventory: Inventory) -> Iterable[Problem]:
+def _check_broken_templates(inventory: Inventory) -> Iterable[Problem]:
     """Find templates that fail for a reason other than missing facts."""
     seen: dict[tuple[str, str], list[str]] = {}
     for host in inventory.cluster_hosts():
@@ -115,13 +115,13 @@ def _untemplatable(inventory: Inventory) -> Iterable[Problem]:
         )
 
 
-def _types(inventory: Inventory) -> Iterable[Problem]:
+def _check_types_and_ranges(inventory: Inventory) -> Iterable[Problem]:
     """Find values of the wrong type, out of range or not among the choices."""
     for name in inventory.specs:
-        for value, hosts in inventory.by_value(name, inventory.cluster_hosts() or inventory.hosts):
+        for value, hosts in inventory.group_hosts_by_value(name, inventory.cluster_hosts() or inventory.host_names):
             trouble = check_value(name, value, inventory.specs[name])
             if trouble:
-                yield Problem(hosts, name, show(name, value), *trouble)
+                yield Problem(hosts, name, format_value(name, value), *trouble)
 
 
 def check_value(name: str, value: Any, spec: Mapping[str, Any]) -> tuple[str, str] | None:
@@ -129,21 +129,25 @@ def check_value(name: str, value: Any, spec: Mapping[str, Any]) -> tuple[str, st
     kind = spec.get("type", "str")
     if value is None:
         needed = spec.get("required") or kind in ("bool", "int", "float") or spec.get("default")
-        return ("The value is empty.", f"set a value, or remove the variable to use the default ({_default(spec)}).") if needed else None
-    if name == reachability.VARIABLE and reachability.allowed_count(value, 1) is None:
+        return (
+            ("The value is empty.", f"set a value, or remove the variable to use the default ({_format_default_value(spec)}).")
+            if needed
+            else None
+        )
+    if name == reachability.VARIABLE and reachability.max_unreachable_workers(value, 1) is None:
         return reachability.INVALID_LIMIT
     choices = spec.get("choices")
     if choices and kind != "list" and str(value) not in [str(choice) for choice in choices]:
-        meant = nearest(str(value).upper(), [str(choice).upper() for choice in choices])
-        listed = name_list([str(choice) for choice in choices])
+        meant = find_most_similar_name(str(value).upper(), [str(choice).upper() for choice in choices])
+        listed = format_name_list([str(choice) for choice in choices])
         exact = next((str(choice) for choice in choices if str(choice).upper() == meant), None)
         return (f"Unknown value. The choices are {listed}.", f"did you mean {name}: {exact}?" if exact else f"set {name} to one of these.")
-    return _check_kind(name, value, kind, spec) or _check_range(name, value, kind, spec)
+    return _check_value_type(name, value, kind, spec) or _check_range(name, value, kind, spec)
 
 
-def _check_kind(name: str, value: Any, kind: str, spec: Mapping[str, Any]) -> tuple[str, str] | None:
+def _check_value_type(name: str, value: Any, kind: str, spec: Mapping[str, Any]) -> tuple[str, str] | None:
     """Compare a value with the declared type."""
-    example = f"for example the default, {_default(spec)}." if "default" in spec else "see docs/reference/variables.md."
+    example = f"for example the default, {_format_default_value(spec)}." if "default" in spec else "see docs/reference/variables.md."
     if kind == "int" and as_int(value) is None:
         return "The value must be a whole number.", f"set {name} to a number, {example}"
     if kind == "float" and as_float(value) is None:
@@ -157,7 +161,10 @@ def _check_kind(name: str, value: Any, kind: str, spec: Mapping[str, Any]) -> tu
         if spec.get("choices"):
             strange = [str(item) for item in value if str(item) not in [str(choice) for choice in spec["choices"]]]
             if strange:
-                return f"Unknown entries: {name_list(strange)}.", f"choose from {name_list([str(choice) for choice in spec['choices']])}."
+                return (
+                    f"Unknown entries: {format_name_list(strange)}.",
+                    f"choose from {format_name_list([str(choice) for choice in spec['choices']])}.",
+                )
     if kind == "dict" and as_dict(value) is None:
         return "The value must be a mapping of names to values.", f"write it as a mapping: {name}: {{key: value}}."
     if kind in ("str", "path") and isinstance(value, list | Mapping):
@@ -174,31 +181,34 @@ def _check_range(name: str, value: Any, kind: str, spec: Mapping[str, Any]) -> t
         if name.endswith("_port"):
             lowest = 0 if as_int(spec.get("default")) == 0 else 1
             if not lowest <= number <= 65535:
-                return f"A port must be between {lowest} and 65535.", f"choose a free port, for example the default, {_default(spec)}."
+                return (
+                    f"A port must be between {lowest} and 65535.",
+                    f"choose a free port, for example the default, {_format_default_value(spec)}.",
+                )
         elif name in ("zookeeper_init_limit", "zookeeper_sync_limit", "zookeeper_tick_time_ms") and number < 1:
-            return "ZooKeeper requires a value of at least 1.", f"set {name} to the default, {_default(spec)}, or more."
+            return "ZooKeeper requires a value of at least 1.", f"set {name} to the default, {_format_default_value(spec)}, or more."
         elif name.endswith(("_ms", "_s", "_mb", "_gb", "_cores", "_retries")) and number < 0:
-            return "The value cannot be negative.", f"set {name} to zero or more, for example the default, {_default(spec)}."
+            return "The value cannot be negative.", f"set {name} to zero or more, for example the default, {_format_default_value(spec)}."
     if kind == "str" and MEMORY_NAME.search(name) and value != "" and not is_memory_size(str(value)):
         return (
             "The value must be a memory size with a unit: a whole number followed by k, m, g or t.",
-            f"use a size such as 512m or 2g, for example {name}: {_default(spec)}."
+            f"use a size such as 512m or 2g, for example {name}: {_format_default_value(spec)}."
             if spec.get("default")
             else "use a size such as 512m or 2g.",
         )
     return None
 
 
-def _default(spec: Mapping[str, Any]) -> str:
+def _format_default_value(spec: Mapping[str, Any]) -> str:
     return str(spec.get("default", "none"))
 
 
-def _differing(inventory: Inventory) -> Iterable[Problem]:
+def _check_cluster_wide_variables(inventory: Inventory) -> Iterable[Problem]:
     """Find variables that must be the same everywhere and are not."""
     for name in CLUSTER_WIDE:
-        found = inventory.by_value(name, inventory.cluster_hosts())
+        found = inventory.group_hosts_by_value(name, inventory.cluster_hosts())
         if len(found) > 1:
-            values = "; ".join(f"{show(name, value)} on {name_list(hosts)}" for value, hosts in found)
+            values = "; ".join(f"{format_value(name, value)} on {format_name_list(hosts)}" for value, hosts in found)
             yield Problem(
                 tuple(host for _, hosts in found for host in hosts),
                 name,

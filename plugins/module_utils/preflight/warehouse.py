@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import GROUP
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 
 VARIABLE = "spark_warehouse_dir"
 #: Matches an absolute path, or the URL of a Hadoop-compatible file system other than file:.
@@ -17,24 +17,28 @@ _LOCATION = re.compile(r"/[^/\s]\S*|(?!file:)[a-z][a-z0-9+.-]*://\S+")
 _EXAMPLES = "a directory that all workers and Connect hosts mount, such as /mnt/shared/warehouse, or a URL such as s3a://bucket/warehouse"
 
 
-def check(inventory: Inventory) -> Iterator[Problem]:
+def check_warehouse_settings(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems with which a driver and its executors would not use the same warehouse."""
 
-    def sets_property(host: str, variable: str) -> bool:
-        return WAREHOUSE_KEY in written(as_dict(inventory.get(host, variable)) or {})
+    def sets_warehouse_property(host: str, variable: str) -> bool:
+        return WAREHOUSE_KEY in flatten_properties(as_dict(inventory.host_variable(host, variable)) or {})
 
-    for value, hosts in inventory.by_value(VARIABLE, inventory.spark_hosts()):
+    for value, hosts in inventory.group_hosts_by_value(VARIABLE, inventory.spark_hosts()):
         if value and not _LOCATION.fullmatch(str(value)):
             problem = "The value must be an absolute path or a URL, without whitespace and without file:."
-            yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, f"use {_EXAMPLES}.")
-        elif value and (overriding := tuple(host for host in hosts if sets_property(host, "spark_defaults"))):
+            yield Problem(hosts, VARIABLE, format_value(VARIABLE, value), problem, f"use {_EXAMPLES}.")
+        elif value and (overriding := tuple(host for host in hosts if sets_warehouse_property(host, "spark_defaults"))):
             problem = f"This property would override {VARIABLE}."
             yield Problem(overriding, "spark_defaults", WAREHOUSE_KEY, problem, "remove the property from spark_defaults.")
     servers = tuple(
         host
-        for host in inventory.members(GROUP)
-        if any(worker != host for worker in inventory.members("spark_workers"))
-        and not (inventory.get(host, VARIABLE) or sets_property(host, "spark_defaults") or sets_property(host, "spark_connect_properties"))
+        for host in inventory.hosts_in_group(GROUP)
+        if any(worker != host for worker in inventory.hosts_in_group("spark_workers"))
+        and not (
+            inventory.host_variable(host, VARIABLE)
+            or sets_warehouse_property(host, "spark_defaults")
+            or sets_warehouse_property(host, "spark_connect_properties")
+        )
     )
     if servers:
         problem = (

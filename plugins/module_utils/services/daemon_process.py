@@ -8,11 +8,15 @@ from collections.abc import Collection
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import listens_on
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind, loopback_reason, moved_reason
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import listening_addresses
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
+    describe_address_change,
+    describe_loopback_only_binding,
+    detect_daemon_implementation,
+)
 
 
-def command_line(pid: int) -> list[bytes]:
+def read_command_line(pid: int) -> list[bytes]:
     """Return a process's arguments; empty when there is no such process."""
     try:
         return Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0") if pid else []
@@ -20,7 +24,7 @@ def command_line(pid: int) -> list[bytes]:
         return []
 
 
-def addresses_of(name: str) -> set[str]:
+def resolve_ipv4_addresses(name: str) -> set[str]:
     """Return the IPv4 addresses that a name resolves to on this host."""
     try:
         return {str(entry[4][0]) for entry in socket.getaddrinfo(name, None, socket.AF_INET, socket.SOCK_STREAM)}
@@ -28,15 +32,15 @@ def addresses_of(name: str) -> set[str]:
         return set()
 
 
-def listeners() -> dict[int, set[str]]:
+def listening_addresses_by_port() -> dict[int, set[str]]:
     """Return the addresses of each listening TCP port of this host."""
     found: dict[int, set[str]] = {}
-    for entry in procfs.listening():
+    for entry in procfs.listening_sockets():
         found.setdefault(entry.local_port, set()).add(entry.local_ip)
     return found
 
 
-def moved(pid: int, name: str, ports: Collection[int] | None = None) -> str:
+def describe_stale_listen_address(pid: int, name: str, ports: Collection[int] | None = None) -> str:
     """Return a message if a process listens on an address that the host name `name` no longer resolves to.
 
     A daemon resolves its host name only once, at startup, so it needs a restart after an address change. The result is empty if the
@@ -44,22 +48,26 @@ def moved(pid: int, name: str, ports: Collection[int] | None = None) -> str:
     not be on loopback.
     """
     try:
-        now, bound = addresses_of(name), listens_on(pid)
-        named = bound if ports is None else {address for port, found in listeners().items() if port in ports for address in found}
-        return str(moved_reason(name, now, bound) or loopback_reason(name, now, named))
+        now, bound = resolve_ipv4_addresses(name), listening_addresses(pid)
+        named = (
+            bound
+            if ports is None
+            else {address for port, found in listening_addresses_by_port().items() if port in ports for address in found}
+        )
+        return str(describe_address_change(name, now, bound) or describe_loopback_only_binding(name, now, named))
     except OSError:
         return ""
 
 
-def recovery_mode(pid: int, mode_file: str | None = None) -> str:
+def read_recovery_mode(pid: int, mode_file: str | None = None) -> str:
     """Return the recovery mode of a running daemon (NONE by default), or an empty string if the process does not exist.
 
     Apache's daemons have the mode on their command line. sparkd's unit writes it to ``mode_file``.
     """
-    arguments = command_line(pid)
+    arguments = read_command_line(pid)
     if not arguments:
         return ""
-    if daemon_kind(arguments) == "sparkd" and mode_file:
+    if detect_daemon_implementation(arguments) == "sparkd" and mode_file:
         with contextlib.suppress(OSError):
             return str(untrusted_files.read_bytes(Path(mode_file)).decode(errors="replace").strip())
     given = [argument.partition(b"=")[2] for argument in arguments if argument.startswith(b"-Dspark.deploy.recoveryMode=")]

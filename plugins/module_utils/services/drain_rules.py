@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import replace_keys_with_variables
 
 #: The maximum number of items that a message lists.
 NAMES = 8
@@ -17,17 +17,17 @@ LEAVES = {
 }
 
 
-def runs(found: Mapping[str, Any]) -> bool:
+def has_running_work(found: Mapping[str, Any]) -> bool:
     """Return whether the worker has executors or drivers. ``found`` is the output of `sparkd drain --json`."""
     return bool(found["executors"] or found["drivers"])
 
 
-def only_supervised(found: Mapping[str, Any]) -> bool:
+def has_only_supervised_work(found: Mapping[str, Any]) -> bool:
     """Return whether all remaining processes belong to supervised drivers, which may never finish."""
     return all(each.get("supervise") for each in (*found["executors"], *found["drivers"]))
 
 
-def ignored(found: Mapping[str, Any], state: str) -> str:
+def describe_unapplied_request(found: Mapping[str, Any], state: str) -> str:
     """Return an error if a worker is not in the state that a request to drain or resume asked for, otherwise an empty string."""
     if state not in ("out", "back") or (found["drained"] if state == "out" else found["state"] == "ALIVE"):
         return ""
@@ -40,20 +40,21 @@ def ignored(found: Mapping[str, Any], state: str) -> str:
     )
 
 
-def failure(message: str) -> str:
+def reword_drain_error(message: str) -> str:
     """Reword an error of `sparkd drain` for a playbook user, who cannot pass command-line options to it."""
     cause, advice, _ = message.partition(". Pass the masters' REST addresses")
-    return str(as_variables(cause)) + (". Check the masters with playbooks/status.yml" if advice else "")
+    return str(replace_keys_with_variables(cause)) + (". Check the masters with playbooks/status.yml" if advice else "")
 
 
-def text(found: Mapping[str, Any]) -> str:
+def describe_remaining_work(found: Mapping[str, Any]) -> str:
     """Return a one-line list of the worker's executors by application, then its drivers. User-supplied names are sanitized."""
     parts = [
-        f"{each['count']} executor(s) of {each['application']} ({one_line(each['name'])}; {LEAVES[each['leaves']]})"
+        f"{each['count']} executor(s) of {each['application']} ({to_single_line(each['name'])}; {LEAVES[each['leaves']]})"
         for each in found["executors"]
     ]
     parts += [
-        f"driver {each['id']} ({one_line(each['name'])}{'; restarts elsewhere' if each['supervise'] else ''})" for each in found["drivers"]
+        f"driver {each['id']} ({to_single_line(each['name'])}{'; restarts elsewhere' if each['supervise'] else ''})"
+        for each in found["drivers"]
     ]
     more = f", and {len(parts) - NAMES} more" if len(parts) > NAMES else ""
     return ", ".join(parts[:NAMES]) + more if parts else "nothing"

@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import find_secrets
 
 MAX_LINES = 15
 MAX_LINE_LENGTH = 300
@@ -52,30 +52,30 @@ class Start:
     current: str = ""
 
 
-def messages(journal: str, start: Start) -> Iterator[str]:
+def log_lines_for_start(journal: str, start: Start) -> Iterator[str]:
     """Yield the log lines that belong to the given start of a unit. `journal` is the output of ``journalctl -o json``."""
-    for entry in _entries(journal):
+    for entry in _parse_journal_entries(journal):
         if entry.invocation == start.current or (entry.time_s >= start.since and entry.invocation != start.previous):
             yield from entry.message.splitlines()
 
 
-def error_lines(journal: str) -> list[str]:
+def last_failure_lines(journal: str) -> list[str]:
     """Return the error with which the latest failed start ended, and that error's exception and root cause.
 
     The current start may not have failed yet. A process that was killed logs no error, so systemd's report is returned instead.
     """
     starts: dict[str | None, list[_Entry]] = {}
-    for entry in _entries(journal):
+    for entry in _parse_journal_entries(journal):
         starts.setdefault(entry.invocation, []).append(entry)
     for entries in reversed(starts.values()):
         for index, entry in enumerate(entries):
             if _EXIT.search(entry.message):
                 recent = [earlier.message for earlier in entries[: index + 1] if entry.time_s - earlier.time_s <= FINAL_ERROR_S]
-                return _final_error("\n".join(recent).splitlines())
+                return _extract_fatal_error_lines("\n".join(recent).splitlines())
     return []
 
 
-def _final_error(lines: list[str]) -> list[str]:
+def _extract_fatal_error_lines(lines: list[str]) -> list[str]:
     for index, line in enumerate(lines):
         if match := _ERROR.search(line):
             exceptions = [following for following in lines[index + 1 : index + 2] if _EXCEPTION.match(following)]
@@ -86,7 +86,7 @@ def _final_error(lines: list[str]) -> list[str]:
     return lines[-2:]
 
 
-def _entries(journal: str) -> Iterator[_Entry]:
+def _parse_journal_entries(journal: str) -> Iterator[_Entry]:
     for line in journal.split("\n"):
         try:
             entry = json.loads(line)
@@ -98,30 +98,30 @@ def _entries(journal: str) -> Iterator[_Entry]:
         yield _Entry(time_s, entry.get("INVOCATION_ID") or entry.get("_SYSTEMD_INVOCATION_ID"), message)
 
 
-def configured_secrets(text: str) -> set[str]:
+def find_secrets_in_config(text: str) -> set[str]:
     """Return the secret values in a shell, properties or Java argument file."""
     found: set[str] = set()
     for line in text.splitlines():
         if setting := _SETTING.match(line):
-            found.update(secrets_in(setting[1], setting[2].strip().strip("\"'")))
-        found.update(secrets_in("", line))
+            found.update(find_secrets(setting[1], setting[2].strip().strip("\"'")))
+        found.update(find_secrets("", line))
     return found
 
 
-def mask(line: str, known: Collection[str]) -> str:
+def mask_secrets(line: str, known: Collection[str]) -> str:
     """Mask the ``known`` secrets in a log line, and any value that follows a credential's name, as in "password: VALUE"."""
     line = re.sub(r"(://[^\s?]*\?)\S+", rf"\1{MASK}", _SECRET_SCRIPT.sub(rf"\1{MASK}", line))
-    secrets = {*known, *secrets_in("", line)}
+    secrets = {*known, *find_secrets("", line)}
     for key, value in _LABELED.findall(line):
         # In "/some/path: text" and "SomeException: text", the word before the colon is not the name of a setting.
         if f"/{key}:" not in line and not key.endswith(("Exception", "Error")):
-            secrets.update(secrets_in(key, value))
+            secrets.update(find_secrets(key, value))
     for secret in sorted(filter(None, secrets), key=len, reverse=True):
         line = line.replace(secret, MASK) if len(secret) >= SHORT_SECRET else re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", MASK, line)
     return line
 
 
-def excerpt(lines: Iterable[str], known_secrets: Collection[str], limit: int = MAX_LINES) -> list[str]:
+def build_log_excerpt(lines: Iterable[str], known_secrets: Collection[str], limit: int = MAX_LINES) -> list[str]:
     """Return at most ``limit`` masked lines in their original order, without stack frames and without the repetitions of a crash loop.
 
     The earliest error lines are selected first, because they usually name the cause. The last lines of the log fill the remaining space.
@@ -134,5 +134,5 @@ def excerpt(lines: Iterable[str], known_secrets: Collection[str], limit: int = M
     failures = [index for index, line in enumerate(candidates) if _FAILURE.search(line)][: limit * 2 // 3]
     chosen = list(dict.fromkeys([*failures, *reversed(range(len(candidates)))]))[:limit]
     # Mask secrets before truncating a line. A truncated secret would no longer be recognized, and its beginning would be shown.
-    masked = (re.sub(r"[\x00-\x1f\x7f]", " ", mask(candidates[index], known_secrets)).strip() for index in sorted(chosen))
+    masked = (re.sub(r"[\x00-\x1f\x7f]", " ", mask_secrets(candidates[index], known_secrets)).strip() for index in sorted(chosen))
     return [line if len(line) <= MAX_LINE_LENGTH else f"{line[: MAX_LINE_LENGTH - 3]}..." for line in masked]

@@ -24,11 +24,11 @@ class Work:
     schedules: tuple[str, ...] = ()
 
     @property
-    def none(self) -> bool:
+    def has_no_work(self) -> bool:
         """Whether the migration would lose nothing."""
         return not (self.applications or self.drivers or self.schedules or self.unknown)
 
-    def text(self) -> str:
+    def describe_work(self) -> str:
         """Return a human-readable list of the applications and drivers."""
         if self.unknown:
             return self.unknown
@@ -41,7 +41,7 @@ class Work:
         return "; ".join(parts) or "no applications or drivers"
 
 
-def work(answers: Sequence[Mapping[str, Any]], accept_applications: bool = False, accept_drivers: bool = False) -> Work:
+def find_work_at_risk(answers: Sequence[Mapping[str, Any]], accept_applications: bool = False, accept_drivers: bool = False) -> Work:
     """Return the applications and drivers that the leader lists and whose loss the user has not accepted.
 
     Each item of ``answers`` has a master's ``endpoint``, and either ``error`` or its ``status``, ``apps`` and ``drivers``.
@@ -59,7 +59,7 @@ def work(answers: Sequence[Mapping[str, Any]], accept_applications: bool = False
     return Work(() if accept_applications else apps, () if accept_drivers else drivers, unlisted_drivers=unlisted, schedules=schedules)
 
 
-def refusal(found: Work, kind: str) -> str:
+def migration_blocked_error(found: Work, kind: str) -> str:
     """Return the error that explains why the ``kind`` daemons were not stopped and how to proceed."""
     if found.unknown:
         return (
@@ -76,7 +76,7 @@ def refusal(found: Work, kind: str) -> str:
         *(["-e accept_driver_loss=true abandons the drivers"] if found.drivers else []),
     ]
     return (
-        f"The {kind} daemons were not stopped: the leader lists {found.text()}. Switching the daemon implementation would lose them. "
+        f"The {kind} daemons were not stopped: the leader lists {found.describe_work()}. Switching the daemon implementation would lose them. "
         f"Wait until they finish, or let playbooks/migrate.yml wait (-e migrate_drain=true); {', '.join(ways)}"
     )
 
@@ -89,23 +89,23 @@ class Gap:
     workers_back_s: float | None
 
 
-def gap(history: History, workers: int) -> Gap:
+def measure_leaderless_time(history: History, workers: int) -> Gap:
     """Return the longest time without a leader, and the time until all workers had registered again.
 
     `history` has periodic status samples of the masters. A gap is measured from the start of one ALIVE sample to the end of the next, so
     it is an upper bound. Both times are None if the longest gap began before the sampling did, as happens after an interrupted run.
     """
-    alive = history.all_alive()
+    alive = history.alive_samples()
     if len(alive) < 2:
         return Gap(None, None)
     last, first = max(pairwise(alive), key=lambda pair: pair[1].end - pair[0].begin)
-    if alive[0].begin - history.begin > first.end - last.begin:
+    if alive[0].begin - history.start_time > first.end - last.begin:
         return Gap(None, None)
     back = next((sample.end - last.begin for sample in alive if sample.begin >= first.begin and sample.alive_workers >= workers), None)
     return Gap(first.end - last.begin, back)
 
 
-def summary(cluster: str, kind: str, said: str, found: Gap, workers: int) -> str:
+def format_migration_summary(cluster: str, kind: str, said: str, found: Gap, workers: int) -> str:
     """Return the summary line of a migration. ``said`` is the value of spark_daemons in the inventory."""
     if found.seconds is None:
         measured = "the time without an ALIVE master was not measured"
@@ -114,9 +114,9 @@ def summary(cluster: str, kind: str, said: str, found: Gap, workers: int) -> str
         measured = f"{found.seconds:.1f} s without an ALIVE master{back}"
     todo = f". Now set spark_daemons: {kind} in the inventory, or the next run of site.yml switches back to {said}"
     hint = todo if said != kind else ""
-    return f"MIGRATED: {cluster} runs {names(kind)} daemons; {measured}{hint}"
+    return f"MIGRATED: {cluster} runs {possessive_daemon_name(kind)} daemons; {measured}{hint}"
 
 
-def names(kind: str) -> str:
+def possessive_daemon_name(kind: str) -> str:
     """Return the possessive name of a daemon implementation for messages."""
     return {"apache": "Apache's", "sparkd": "sparkd's"}.get(kind, kind)

@@ -8,15 +8,19 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import Member
 
-MASTER, WORKER, ZOOKEEPER = service_definitions.MASTER.unit, service_definitions.WORKER.unit, service_definitions.ZOOKEEPER.unit
+MASTER, WORKER, ZOOKEEPER = (
+    service_definitions.MASTER.main_unit,
+    service_definitions.WORKER.main_unit,
+    service_definitions.ZOOKEEPER.main_unit,
+)
 #: Unit -> the inventory group whose hosts run it.
-GROUPS = {service.unit: service.group for service in service_definitions.SERVICES.values()}
+GROUPS = {service.main_unit: service.group for service in service_definitions.SERVICES.values()}
 
 #: Host -> unit -> its probed state.
 Survey = Mapping[str, Mapping[str, Mapping[str, Any]]]
 
 
-def member(host: str, state: Mapping[str, Any], wanted: bool, retain: bool = False) -> Member:
+def member_from_probe(host: str, state: Mapping[str, Any], wanted: bool, retain: bool = False) -> Member:
     """Return the Member for a probed unit. retain: keep the unit although the inventory does not assign it to the host."""
     return Member(
         host=host,
@@ -38,7 +42,7 @@ def member(host: str, state: Mapping[str, Any], wanted: bool, retain: bool = Fal
     )
 
 
-def daemon_switch(survey: Survey, wanted: str) -> dict[str, Any]:
+def detect_daemon_switch(survey: Survey, wanted: str) -> dict[str, Any]:
     """Return whether a switch between sparkd and Apache's daemons is required.
 
     "needed" is true if daemons of the unwanted implementation are running. "guarded" is true if stopping them could lose applications or
@@ -51,14 +55,14 @@ def daemon_switch(survey: Survey, wanted: str) -> dict[str, Any]:
     return {"needed": other in masters | workers, "guarded": other in masters or wanted not in masters, "other": other}
 
 
-def extra_groups(survey: Survey, groups: Mapping[str, Any], daemons: str) -> dict[str, list[str]]:
+def temporary_groups_by_host(survey: Survey, groups: Mapping[str, Any], daemons: str) -> dict[str, list[str]]:
     """Return the temporary Ansible groups to add each host to.
 
     A host may still have a service that the inventory no longer assigns to it. The group former_GROUP includes such a host in the
     service's play, which then removes the service.
     """
     members = {group: set(groups.get(group, ())) for group in GROUPS.values()}
-    switching = ["switching_daemons"] if daemon_switch(survey, daemons)["needed"] else []
+    switching = ["switching_daemons"] if detect_daemon_switch(survey, daemons)["needed"] else []
     found = {}
     for host, units in survey.items():
         former = {f"former_{group}" for unit, group in GROUPS.items() if units[unit]["managed"] and host not in members[group]}

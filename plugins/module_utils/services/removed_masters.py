@@ -16,7 +16,7 @@ class RemovedMasters(TypedDict):
     keep: list[str]
 
 
-def compare(record: bytes, endpoints: Iterable[str], requested: Iterable[str]) -> RemovedMasters:
+def find_removed_masters(record: bytes, endpoints: Iterable[str], requested: Iterable[str]) -> RemovedMasters:
     """Return the masters in the content of store.json that are not among `endpoints`. Only the `requested` masters are forgotten."""
     try:
         removed = set(map(str, json.loads(record)["masters"]))
@@ -27,8 +27,8 @@ def compare(record: bytes, endpoints: Iterable[str], requested: Iterable[str]) -
     forget: set[str] = set()
     for name in requested:
         forget |= select_masters(removed, str(name))
-    return RemovedMasters(forget=_endpoints(forget), keep=_endpoints(removed - forget))
+    return RemovedMasters(forget=_urls_to_endpoints(forget), keep=_urls_to_endpoints(removed - forget))
 
 
-def _endpoints(urls: Iterable[str]) -> list[str]:
+def _urls_to_endpoints(urls: Iterable[str]) -> list[str]:
     return sorted(url.removeprefix("spark://") for url in urls)

@@ -11,7 +11,7 @@ LEADING = ("ALIVE", "RECOVERING", "COMPLETING_RECOVERY")
 NOT_READY = "STANDBY, but cannot take over"
 
 
-def zookeeper_outage(host: str, peers: Mapping[str, str]) -> str:
+def describe_quorum_loss_risk(host: str, peers: Mapping[str, str]) -> str:
     """Return why stopping the ZooKeeper server on host would lose the quorum, or "" if the stop is safe.
 
     peers: every other member of the ensemble -> its mode, or the error of the query.
@@ -21,14 +21,14 @@ def zookeeper_outage(host: str, peers: Mapping[str, str]) -> str:
     down = {peer: state for peer, state in peers.items() if state not in VOTING}
     if not peers or len(peers) - len(down) >= majority:
         return ""
-    fix = _repair(down) if len(peers) >= majority else "Add a third host to the group zookeeper."
+    fix = _repair_advice(down) if len(peers) >= majority else "Add a third host to the group zookeeper."
     return (
         f"Stopping the ZooKeeper server on {host} would lose the quorum: {majority} of {size} servers are required, and "
         f"{len(peers) - len(down)} would remain. {fix} {OVERRIDE}"
     )
 
 
-def master_outage(host: str, status: str, peers: Mapping[str, str], quorum: bool) -> str:
+def describe_master_outage_risk(host: str, status: str, peers: Mapping[str, str], quorum: bool) -> str:
     """Return why stopping the master on host would leave no working master, or "" if the stop is safe.
 
     peers: every other master -> its status, NOT_READY with the reason, or the error of the query.
@@ -42,7 +42,7 @@ def master_outage(host: str, status: str, peers: Mapping[str, str], quorum: bool
             f"Repair the ensemble and run the playbook again. {OVERRIDE}"
         )
     if "STANDBY" not in peers.values():
-        return f"Stopping the master on {host} would leave no working master. {_repair(peers)} {OVERRIDE}"
+        return f"Stopping the master on {host} would leave no working master. {_repair_advice(peers)} {OVERRIDE}"
     return ""
 
 
@@ -63,7 +63,7 @@ def latch_problem(election: Mapping[str, Any], local: bool) -> str:
     return ""
 
 
-def worker_loss(host: str, executors: int, drivers: Sequence[str], accept_applications: bool, accept_drivers: bool) -> str:
+def describe_work_lost_by_stop(host: str, executors: int, drivers: Sequence[str], accept_applications: bool, accept_drivers: bool) -> str:
     """Return what stopping the Apache Worker on host would kill, or "" if it runs nothing or the loss is accepted."""
     lost, options = [], []
     if executors and not accept_applications:
@@ -80,5 +80,5 @@ def worker_loss(host: str, executors: int, drivers: Sequence[str], accept_applic
     )
 
 
-def _repair(down: Mapping[str, str]) -> str:
+def _repair_advice(down: Mapping[str, str]) -> str:
     return f"Repair {', '.join(f'{peer} ({state})' for peer, state in down.items())} and run the playbook again."

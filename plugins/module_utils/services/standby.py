@@ -14,13 +14,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.safet
 LATCHKEEPER_TIMEOUT_S = 30.0
 
 
-def problem(endpoint: str, timeout_s: float, latchkeeper: Sequence[str] = (), local: bool = True) -> str:
+def find_takeover_problem(endpoint: str, timeout_s: float, latchkeeper: Sequence[str] = (), local: bool = True) -> str:
     """Return why the standby with this web UI endpoint cannot take over, or "" if it can.
 
     latchkeeper: the command of this host's latchkeeper, which lists the latches of Apache masters. local: the standby runs on this host.
     """
     try:
-        response = pages.get(endpoint, "/readyz", timeout_s, send_token=False)
+        response = pages.get_with_host_credentials(endpoint, "/readyz", timeout_s, send_token=False)
     except pages.PageError as error:
         return str(error)
     if response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:

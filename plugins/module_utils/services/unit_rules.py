@@ -12,7 +12,9 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import daemon_kind as daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import (
+    detect_daemon_implementation as detect_daemon_implementation,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_loopback
 
 PROPERTIES = (
@@ -47,17 +49,17 @@ class Unit:
     invocation: str = ""
 
     @property
-    def exists(self) -> bool:
+    def is_loaded(self) -> bool:
         """Whether systemd has loaded a unit file."""
         return self.load_state == "loaded"
 
     @property
-    def running(self) -> bool:
+    def is_running(self) -> bool:
         """Whether the unit is active. A unit that is waiting for an automatic restart is not."""
         return self.active_state in ("active", "reloading")
 
     @property
-    def stopped(self) -> bool:
+    def is_stopped(self) -> bool:
         """Whether the unit is down and systemd will not restart it."""
         return self.active_state in ("inactive", "failed")
 
@@ -82,16 +84,16 @@ class Plan:
     retrying: bool = False  # systemd is restarting the unit after a failure.
 
     @property
-    def changes(self) -> bool:
+    def has_changes(self) -> bool:
         """Whether the plan changes the unit. A daemon-reload alone does not count as a change."""
         return self.enable is not None or self.action != "none"
 
 
-def parse_show(text: str) -> Unit:
+def parse_systemctl_show(text: str) -> Unit:
     """Parse ``systemctl show -p ...``; properties that an older systemd lacks keep their defaults."""
     values = dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
 
-    def number(key: str) -> int:
+    def int_property(key: str) -> int:
         value = values.get(key, "0")
         return int(value) if value.isascii() and value.isdigit() else 0
 
@@ -101,15 +103,15 @@ def parse_show(text: str) -> Unit:
         sub_state=values.get("SubState", "dead"),
         unit_file_state=values.get("UnitFileState", ""),
         need_reload=values.get("NeedDaemonReload") == "yes",
-        main_pid=number("MainPID"),
-        restarts=number("NRestarts"),
+        main_pid=int_property("MainPID"),
+        restarts=int_property("NRestarts"),
         result=values.get("Result", ""),
         fragment_path=values.get("FragmentPath", ""),
         invocation=values.get("InvocationID", ""),
     )
 
 
-def parse_stamp(text: str) -> dict[str, str]:
+def parse_checksum_file(text: str) -> dict[str, str]:
     """Parse the output of sha256sum into digests by path. Raises ValueError for a malformed line."""
     digests = {}
     for line in text.splitlines():
@@ -120,19 +122,19 @@ def parse_stamp(text: str) -> dict[str, str]:
     return digests
 
 
-def named_in_unit(stamp: Mapping[str, str], unit_text: str) -> dict[str, str]:
+def select_checksums_named_in_unit(stamp: Mapping[str, str], unit_text: str) -> dict[str, str]:
     """Return the digests of the paths that a unit file names. The comparison ignores the characters that quoting adds or doubles."""
     unquoted = str.maketrans("", "", "\\'\"$%")
     text = unit_text.translate(unquoted)
     return {path: digest for path, digest in stamp.items() if path.translate(unquoted) in text}
 
 
-def is_java(path: str) -> bool:
+def is_java_binary(path: str) -> bool:
     """Return whether a path of a checksum file is the service's Java, and not a configuration file."""
     return path.endswith("/bin/java")
 
 
-def stale_reason(unit: Unit, stamp: Mapping[str, str] | None, now: Mapping[str, str | None], new_release: str = "") -> str:
+def describe_stale_config(unit: Unit, stamp: Mapping[str, str] | None, now: Mapping[str, str | None], new_release: str = "") -> str:
     """Return why a running unit's configuration is out of date, or an empty string if it is current.
 
     ``stamp`` has the digests at the unit's start, or is None if unreadable. ``now`` has the current digests, with None for a missing file.
@@ -154,7 +156,7 @@ def stale_reason(unit: Unit, stamp: Mapping[str, str] | None, now: Mapping[str, 
     return "; ".join(parts)
 
 
-def forecast_reason(watched: Collection[str], rewritten: Collection[str]) -> str:
+def describe_pending_file_changes(watched: Collection[str], rewritten: Collection[str]) -> str:
     """Return a message that lists the watched files that a real run would rewrite, or an empty string if there are none.
 
     A path in ``rewritten`` that ends in / includes everything below it.
@@ -164,22 +166,22 @@ def forecast_reason(watched: Collection[str], rewritten: Collection[str]) -> str
     return f"going to change: {', '.join(found)}" if found else ""
 
 
-def moved_reason(name: str, now: Collection[str], bound: Collection[str]) -> str:
+def describe_address_change(name: str, now: Collection[str], bound: Collection[str]) -> str:
     """Return a message if a process listens on an address that its name no longer resolves to, otherwise an empty string.
 
     ``now`` has the name's addresses, and ``bound`` has the listening addresses. Wildcard and loopback addresses are ignored.
     """
 
-    def outward(addresses: Collection[str]) -> set[str]:
+    def external_addresses(addresses: Collection[str]) -> set[str]:
         return {text for text in addresses if not ((ip := ipaddress.ip_address(text)).is_unspecified or ip.is_loopback)}
 
-    own, wanted = outward(bound), outward(now)
+    own, wanted = external_addresses(bound), external_addresses(now)
     if not own or not wanted or own & wanted:
         return ""
     return f"it listens on {', '.join(sorted(own))}, but {name} now resolves to {', '.join(sorted(wanted))}"
 
 
-def loopback_reason(name: str, now: Collection[str], bound: Collection[str]) -> str:
+def describe_loopback_only_binding(name: str, now: Collection[str], bound: Collection[str]) -> str:
     """Return a message if a process listens only on loopback although its host name now resolves to another address.
 
     ``now`` has the name's addresses, and ``bound`` has the listening addresses. Wildcard addresses are ignored. The result is an empty
@@ -191,40 +193,40 @@ def loopback_reason(name: str, now: Collection[str], bound: Collection[str]) -> 
     return f"it listens on {', '.join(specific)}, but {name} now resolves to {', '.join(sorted(now))}"
 
 
-def quorum_ports(config: str, name: str) -> list[int]:
+def parse_quorum_ports(config: str, name: str) -> list[int]:
     """Return the peer and election ports that a zoo.cfg assigns to the server with this name."""
     found = re.search(rf"(?m)^server\.\d+={re.escape(name)}:(\d+):(\d+)", config)
     return [int(port) for port in found.groups()] if found else []
 
 
-def decide(unit: Unit, stale: str, wish: Wish) -> Plan:
+def plan_unit_action(unit: Unit, stale: str, wish: Wish) -> Plan:
     """Return the plan that brings the unit to the desired state. ``stale`` is the result of stale_reason, if files are watched."""
     enable = None
-    if wish.enabled is not None and unit.exists and unit.unit_file_state in ("enabled", "enabled-runtime", "disabled", ""):
+    if wish.enabled is not None and unit.is_loaded and unit.unit_file_state in ("enabled", "enabled-runtime", "disabled", ""):
         enabled_now = unit.unit_file_state == "enabled"
         enable = wish.enabled if enabled_now != wish.enabled else None
     reload = unit.need_reload
 
-    def plan(action: Action, reason: str) -> Plan:
+    def build_plan(action: Action, reason: str) -> Plan:
         return Plan(
             reload=reload, enable=enable, action=action, reason=reason, retrying=unit.active_state == "activating" and unit.restarts > 0
         )
 
     if wish.state == "stopped":
-        if unit.stopped:
-            return plan("none", "it is stopped")
-        return plan("stop", "it is running")
-    if not unit.running:
-        return plan("start", f"it is {unit.active_state}" if unit.exists else "it is not installed yet")
+        if unit.is_stopped:
+            return build_plan("none", "it is stopped")
+        return build_plan("stop", "it is running")
+    if not unit.is_running:
+        return build_plan("start", f"it is {unit.active_state}" if unit.is_loaded else "it is not installed yet")
     if wish.only_if_stopped:
-        return plan("none", "it is running")
+        return build_plan("none", "it is running")
     if wish.state == "restarted":
-        return plan("restart", "a restart was requested")
+        return build_plan("restart", "a restart was requested")
     if stale:
-        return plan("restart", stale)
-    return plan("none", "its configuration is up to date")
+        return build_plan("restart", stale)
+    return build_plan("none", "its configuration is up to date")
 
 
-def loses_drivers(running: str, wanted: str) -> bool:
+def would_stop_lose_drivers(running: str, wanted: str) -> bool:
     """Return whether stopping the leader loses active drivers. They survive only if both the old and the new daemons are sparkd."""
     return running != "sparkd" or wanted != "sparkd"

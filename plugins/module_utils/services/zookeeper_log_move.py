@@ -28,7 +28,7 @@ class MoveError(Exception):
     """The logs cannot be moved safely, so the server must not start."""
 
 
-def configured_path(config: str, key: str) -> Path | None:
+def parse_zoo_cfg_path(config: str, key: str) -> Path | None:
     """Return a directory from the text of a zoo.cfg, or None if it is not set. The path may contain spaces and Unicode escapes."""
     match = re.search(rf"^[ \t]*{key}[ \t]*=[ \t]*(.*\S)", config, re.MULTILINE)
     if not match:
@@ -38,7 +38,7 @@ def configured_path(config: str, key: str) -> Path | None:
 
 def configured_log_dir(config: str) -> Path | None:
     """Return the directory of the transaction logs from the text of a zoo.cfg."""
-    return configured_path(config, "dataLogDir") or configured_path(config, "dataDir")
+    return parse_zoo_cfg_path(config, "dataLogDir") or parse_zoo_cfg_path(config, "dataDir")
 
 
 def list_logs(directory: Path) -> list[Path]:
@@ -65,13 +65,13 @@ def move_logs(sources: Sequence[Path], target: Path) -> None:
                 f"{directory / SUBDIRECTORY} is missing. Mount its disk. If the disk is lost, follow "
                 '"One ZooKeeper server has damaged data" in docs/reference/recovery.md.'
             )
-    _sync(target)
+    _fsync_path(target)
     for source in sources:
         if is_same_log_dir(source, target):
             continue
         for log in list_logs(source):
             _move_log(log, target / SUBDIRECTORY / log.name)
-        _sync(source / SUBDIRECTORY)
+        _fsync_path(source / SUBDIRECTORY)
     for directory in (*sources, target):
         partial = directory / SUBDIRECTORY / PARTIAL_COPY
         if partial.exists():
@@ -83,7 +83,7 @@ def _move_log(log: Path, destination: Path) -> None:
         _link_or_copy(log, destination)
     elif not filecmp.cmp(log, destination, shallow=False):
         raise MoveError(f"{log} and {destination} differ. Move away the file that this server did not write.")
-    _sync(destination.parent)
+    _fsync_path(destination.parent)
     log.unlink()
 
 
@@ -96,11 +96,11 @@ def _link_or_copy(log: Path, destination: Path) -> None:
             raise
         partial = destination.with_name(PARTIAL_COPY)
         shutil.copy2(log, partial)
-        _sync(partial)
+        _fsync_path(partial)
         partial.rename(destination)
 
 
-def _sync(path: Path) -> None:
+def _fsync_path(path: Path) -> None:
     descriptor = os.open(path, os.O_RDONLY)
     try:
         os.fsync(descriptor)
@@ -108,7 +108,7 @@ def _sync(path: Path) -> None:
         os.close(descriptor)
 
 
-def _become(user: str) -> None:
+def _switch_to_user(user: str) -> None:
     """Drop root's privileges, because ZooKeeper's user controls the content of the directories."""
     account = pwd.getpwnam(user)
     if os.getuid() != account.pw_uid:
@@ -117,7 +117,7 @@ def _become(user: str) -> None:
         os.setuid(account.pw_uid)
 
 
-def _require_configured(config: Path, target: Path) -> None:
+def _require_configured_log_dir(config: Path, target: Path) -> None:
     """Raise MoveError unless the server would read its logs from `target`."""
     log_dir = configured_log_dir(config.read_text(encoding="utf-8"))
     if log_dir != target:
@@ -133,11 +133,11 @@ def main() -> int:
     parser.add_argument("sources", nargs="+", type=Path, help="the directories that may still contain logs")
     arguments = parser.parse_args()
     try:
-        _become(arguments.user)
-        _require_configured(arguments.config, arguments.target)
+        _switch_to_user(arguments.user)
+        _require_configured_log_dir(arguments.config, arguments.target)
         move_logs(arguments.sources, arguments.target)
         # Another run of site.yml may have changed zoo.cfg during a long copy.
-        _require_configured(arguments.config, arguments.target)
+        _require_configured_log_dir(arguments.config, arguments.target)
     except (MoveError, OSError) as error:
         sys.stderr.write(f"ERROR: Cannot move the transaction logs to {arguments.target} (zookeeper_data_log_dir): {error}\n")
         return 1

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 
 MIN_ID, MAX_ID = 1, 255  # The server id is the top byte of a session id (org.apache.zookeeper.server.quorum.QuorumPeer).
 SERVING = ("leader", "standalone", "follower", "observer", "read-only")
@@ -36,22 +36,22 @@ def parse_servers(zoo_cfg: str) -> dict[int, str]:
     return servers
 
 
-def is_id(number: int) -> bool:
+def is_valid_server_id(number: int) -> bool:
     """Return whether a number is a valid server id."""
     return MIN_ID <= number <= MAX_ID
 
 
-def stored_id(text: str) -> int | None:
+def parse_myid(text: str) -> int | None:
     """Return the server id in the text of a myid file, or None if the text is not a valid id."""
-    return int(text) if re.fullmatch(r"0*[0-9]{1,3}", text.strip()) and is_id(int(text)) else None
+    return int(text) if re.fullmatch(r"0*[0-9]{1,3}", text.strip()) and is_valid_server_id(int(text)) else None
 
 
-def changes_id(wanted: int | None, stored: int | None) -> bool:
+def conflicts_with_stored_id(wanted: int | None, stored: int | None) -> bool:
     """Return whether zookeeper_myid contradicts the id in the host's myid file."""
     return bool(wanted and stored and wanted != stored)
 
 
-def duplicate_ids(ids: Mapping[str, int]) -> dict[int, list[str]]:
+def find_duplicate_ids(ids: Mapping[str, int]) -> dict[int, list[str]]:
     """Return the hosts of each server id that several hosts have."""
     owners: dict[int, list[str]] = {}
     for host, number in ids.items():
@@ -79,9 +79,9 @@ def assign_ids(
     ids: dict[str, int] = {}
     for host in members:
         wanted, kept = explicit.get(host), persisted.get(host)
-        if wanted is not None and not is_id(wanted):
+        if wanted is not None and not is_valid_server_id(wanted):
             raise RuleError(f"zookeeper_myid={wanted} of {host}: a server id must be between {MIN_ID} and {MAX_ID}.")
-        if changes_id(wanted, kept):
+        if conflicts_with_stored_id(wanted, kept):
             raise RuleError(
                 f"zookeeper_myid={wanted} of {host} differs from the id {kept} in its myid file. If the id changed, the server's votes "
                 f"would count twice. Set zookeeper_myid: {kept}, or remove the variable to keep the stored id."
@@ -89,27 +89,27 @@ def assign_ids(
         number = kept if kept is not None else wanted if wanted is not None else known.get(host)
         if number is not None:
             ids[host] = number
-    for number, hosts in duplicate_ids(ids).items():
-        free = free_id({*ids.values(), *known.values()})
+    for number, hosts in find_duplicate_ids(ids).items():
+        free = lowest_free_id({*ids.values(), *known.values()})
         raise RuleError(
-            f"zookeeper_myid: {name_list(hosts)} have the same server id {number} (from the inventory or myid). Give the host that "
+            f"zookeeper_myid: {format_name_list(hosts)} have the same server id {number} (from the inventory or myid). Give the host that "
             f"joined last another id (zookeeper_myid: {free} is free), and remove its myid file and data."
         )
     lost = [host for host in members if host not in ids and host in set(unseen)]
     if lost:
         raise RuleError(
-            f"The server id of {name_list(lost)} is unknown, because the host was not reached in this run and no other "
+            f"The server id of {format_name_list(lost)} is unknown, because the host was not reached in this run and no other "
             "member lists it. Run without --limit once the host is reachable, or set its zookeeper_myid."
         )
     taken = {*ids.values(), *known.values()}
     for host in members:
         if host not in ids:
-            ids[host] = free_id(taken)
+            ids[host] = lowest_free_id(taken)
             taken.add(ids[host])
     return {host: ids[host] for host in members}
 
 
-def free_id(taken: Iterable[int]) -> int:
+def lowest_free_id(taken: Iterable[int]) -> int:
     """Return the lowest unused server id. Raises RuleError if there is none."""
     used = set(taken)
     for number in range(MIN_ID, MAX_ID + 1):
@@ -118,7 +118,7 @@ def free_id(taken: Iterable[int]) -> int:
     raise RuleError(f"zookeeper_myid: all server ids from {MIN_ID} to {MAX_ID} are taken.")
 
 
-def plan(servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
+def plan_membership_change(servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
     """Return a start order that moves an ensemble to a new server list without losing data.
 
     servers: the new list, as "host:peer:election" by id. members: for each reachable host, its new id and the result of the module
@@ -140,21 +140,21 @@ def plan(servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -
     fresh = [host for host in members if host not in old]
     if not old:
         return {"switch": False, "old": [], "first": fresh, "rest": [], "why": "a new ensemble"}
-    _reject_outsiders(old, members)
-    first = fresh[: max(0, _majority(len(servers)) - len(old))]
+    _reject_non_member_servers(old, members)
+    first = fresh[: max(0, _majority_size(len(servers)) - len(old))]
     switch = any(_needs_joint_restart(members[host], servers) for host in old)
-    former_servers = _former_servers(old, members)
+    former_servers = _previous_server_entries(old, members)
     missing = _unreached_servers(former_servers, servers, members)
-    if missing and (first or (switch and len(old) < _majority(len(former_servers)))):
+    if missing and (first or (switch and len(old) < _majority_size(len(former_servers)))):
         raise RuleError(
-            f"The ensemble member {name_list(missing)} is unreachable, and changing the membership without it could lose data. "
+            f"The ensemble member {format_name_list(missing)} is unreachable, and changing the membership without it could lose data. "
             "Make it reachable first."
         )
-    why = f"{name_list(old)} hold{'s' if len(old) == 1 else ''} the data"
+    why = f"{format_name_list(old)} hold{'s' if len(old) == 1 else ''} the data"
     return {"switch": switch, "old": old, "first": first, "rest": fresh[len(first) :], "why": why}
 
 
-def _majority(size: int) -> int:
+def _majority_size(size: int) -> int:
     return size // 2 + 1
 
 
@@ -169,35 +169,35 @@ def _reject_abandoned_data(members: Mapping[str, Mapping[str, Any]]) -> None:
         if seen.get("occupied_log_dir"):
             raise RuleError(
                 f"zookeeper_data_log_dir of {host} has changed, but {seen['occupied_log_dir']} already contains transaction logs. "
-                f"The server's current logs are in {name_list(seen['former_log_dirs'])}. Move {seen['occupied_log_dir']}/version-2/log.* "
+                f"The server's current logs are in {format_name_list(seen['former_log_dirs'])}. Move {seen['occupied_log_dir']}/version-2/log.* "
                 "away, or choose another directory."
             )
 
 
-def _reject_outsiders(old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> None:
+def _reject_non_member_servers(old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> None:
     """Raise RuleError if a removed server still runs, or if a host has the data of another ensemble."""
     strangers = sorted({line for host in old for line in members[host].get("strangers") or []})
     if strangers:
         raise RuleError(
-            f"{name_list(strangers)} is no longer in the group zookeeper but still runs as an ensemble member, so it could help elect a "
+            f"{format_name_list(strangers)} is no longer in the group zookeeper but still runs as an ensemble member, so it could help elect a "
             "second leader. Stop ZooKeeper on that host (systemctl disable --now zookeeper), or add the host to the group again."
         )
-    aliens = [host for host in old if _alien(host, old, members)]
+    aliens = [host for host in old if _has_other_ensemble_data(host, old, members)]
     if aliens:
         raise RuleError(
-            f"{name_list(aliens)} has ZooKeeper data but is not in the other members' server lists. If it joined, it could "
+            f"{format_name_list(aliens)} has ZooKeeper data but is not in the other members' server lists. If it joined, it could "
             "overwrite their data. Move version-2 and myid out of its zookeeper_data_dir and run again."
         )
 
 
 def _needs_joint_restart(member: Mapping[str, Any], servers: Mapping[int, str]) -> bool:
     """Return whether a running server has an outdated server list, or an outdated address that restarted servers could not reach."""
-    return bool(member.get("running") and (member.get("moved") or _lines(member) != dict(servers)))
+    return bool(member.get("running") and (member.get("moved") or _server_entries_by_id(member) != dict(servers)))
 
 
-def _former_servers(old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> set[str]:
+def _previous_server_entries(old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> set[str]:
     """Return every entry in the server lists of the hosts that have data."""
-    return {line for host in old for line in _lines(members[host]).values()}
+    return {line for host in old for line in _server_entries_by_id(members[host]).values()}
 
 
 def _unreached_servers(former_servers: set[str], servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -> list[str]:
@@ -206,19 +206,19 @@ def _unreached_servers(former_servers: set[str], servers: Mapping[int, str], mem
     return sorted(former_servers.intersection(servers.values()) - reached)
 
 
-def _lines(seen: Mapping[str, Any]) -> dict[int, str]:
+def _server_entries_by_id(seen: Mapping[str, Any]) -> dict[int, str]:
     return {int(number): line for number, line in (seen.get("servers") or {}).items()}
 
 
-def _alien(host: str, old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> bool:
+def _has_other_ensemble_data(host: str, old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> bool:
     """Return whether a host's data seems to belong to another ensemble.
 
     That is the case if at least half of the other hosts with data omit this host from their server lists. If any of those hosts are
     running, only the running ones are counted.
     """
-    others = [members[other] for other in old if other != host and _lines(members[other])]
+    others = [members[other] for other in old if other != host and _server_entries_by_id(members[other])]
     others = [seen for seen in others if seen.get("running")] or others
-    naming = sum(1 for seen in others if int(members[host]["id"]) in _lines(seen))
+    naming = sum(1 for seen in others if int(members[host]["id"]) in _server_entries_by_id(seen))
     return bool(others) and naming <= len(others) - naming
 
 
@@ -228,77 +228,81 @@ class _Ensemble:
 
     states: Mapping[str, Mapping[str, Any]]
 
-    def hosts_in(self, *states: str) -> list[str]:
+    def hosts_in_states(self, *states: str) -> list[str]:
         return [host for host, result in self.states.items() if result.get("state") in states]
 
     @property
-    def size(self) -> int:
+    def member_count(self) -> int:
         return len(self.states)
 
     @property
-    def leaders(self) -> list[str]:
-        return self.hosts_in("leader", "standalone")
+    def leader_hosts(self) -> list[str]:
+        return self.hosts_in_states("leader", "standalone")
 
     @property
-    def leader(self) -> str:
+    def sole_leader(self) -> str:
         """The leader, or an empty string unless there is exactly one."""
-        return self.leaders[0] if len(self.leaders) == 1 else ""
+        return self.leader_hosts[0] if len(self.leader_hosts) == 1 else ""
 
     @property
-    def followers(self) -> list[str]:
-        return self.hosts_in("follower")
+    def follower_hosts(self) -> list[str]:
+        return self.hosts_in_states("follower")
 
     @property
-    def lost(self) -> list[str]:
+    def non_serving_hosts(self) -> list[str]:
         return [host for host, result in self.states.items() if result.get("state") not in SERVING]
 
     @property
-    def unreplicated(self) -> list[str]:
+    def unreplicated_hosts(self) -> list[str]:
         """The hosts that run standalone although the ensemble has other members."""
-        return self.hosts_in("standalone") if self.size > 1 else []
+        return self.hosts_in_states("standalone") if self.member_count > 1 else []
 
     @property
-    def synced(self) -> int:
-        return int(self.states[self.leader].get("synced_followers") or 0) if self.leader else 0
+    def synced_follower_count(self) -> int:
+        return int(self.states[self.sole_leader].get("synced_followers") or 0) if self.sole_leader else 0
 
     @property
     def has_quorum(self) -> bool:
-        return bool(self.leader) and 1 + len(self.followers) >= _majority(self.size) and not self.unreplicated
+        return bool(self.sole_leader) and 1 + len(self.follower_hosts) >= _majority_size(self.member_count) and not self.unreplicated_hosts
 
     def describe_problem(self) -> str:
         """Return the most serious problem, or an empty string."""
         if not self.states:
             return "the ensemble has no members"
-        if self.unreplicated:
-            names = name_list(self.unreplicated)
-            return f"{names} runs standalone, although the ensemble has {self.size} members, so its data is not replicated"
-        if len(self.leaders) > 1:
-            return f"{name_list(self.leaders)} are all leaders, so the servers form separate ensembles"
-        if not self.leaders:
-            cause = f": {self._describe_lost()}" if self.lost else ", an election is under way"
-            return f"none of the {self.size} members is the leader{cause}"
-        if self.lost:
-            needed = "" if self.has_quorum else f"; {_majority(self.size)} are needed"
-            return f"{self.leader} leads, but {len(self.lost)} of {self.size} members are not serving: {self._describe_lost()}{needed}"
-        if self.synced < len(self.followers):
-            return f"{self.leader} leads, but only {self.synced} of {len(self.followers)} followers are in sync"
+        if self.unreplicated_hosts:
+            names = format_name_list(self.unreplicated_hosts)
+            return f"{names} runs standalone, although the ensemble has {self.member_count} members, so its data is not replicated"
+        if len(self.leader_hosts) > 1:
+            return f"{format_name_list(self.leader_hosts)} are all leaders, so the servers form separate ensembles"
+        if not self.leader_hosts:
+            cause = f": {self._describe_non_serving_hosts()}" if self.non_serving_hosts else ", an election is under way"
+            return f"none of the {self.member_count} members is the leader{cause}"
+        if self.non_serving_hosts:
+            needed = "" if self.has_quorum else f"; {_majority_size(self.member_count)} are needed"
+            return f"{self.sole_leader} leads, but {len(self.non_serving_hosts)} of {self.member_count} members are not serving: {self._describe_non_serving_hosts()}{needed}"
+        if self.synced_follower_count < len(self.follower_hosts):
+            return f"{self.sole_leader} leads, but only {self.synced_follower_count} of {len(self.follower_hosts)} followers are in sync"
         return ""
 
     def describe_roles(self) -> str:
-        if self.size == 1:
-            return f"{self.leader} is the only server"
-        return f"{self.leader} leads, {name_list(self.followers)} in sync" if self.followers else f"{self.leader} leads"
+        if self.member_count == 1:
+            return f"{self.sole_leader} is the only server"
+        return (
+            f"{self.sole_leader} leads, {format_name_list(self.follower_hosts)} in sync"
+            if self.follower_hosts
+            else f"{self.sole_leader} leads"
+        )
 
-    def _describe_lost(self) -> str:
+    def _describe_non_serving_hosts(self) -> str:
         descriptions = []
-        for host in self.lost:
+        for host in self.non_serving_hosts:
             result = self.states[host]
             reason = f" ({result['why']})" if result.get("why") else ""
             descriptions.append(f"{host} is {result.get('state') or 'down'}{reason}")
         return "; ".join(descriptions)
 
 
-def judge(states: Mapping[str, Mapping[str, Any]], members: Sequence[str] | None = None) -> dict[str, Any]:
+def evaluate_ensemble_health(states: Mapping[str, Mapping[str, Any]], members: Sequence[str] | None = None) -> dict[str, Any]:
     """Evaluate an ensemble's health from the state of each member.
 
     states: the result of zookeeper_health (state, synced_followers, epoch, why) by host. members: all expected hosts, by default the
@@ -312,11 +316,11 @@ def judge(states: Mapping[str, Mapping[str, Any]], members: Sequence[str] | None
     problem = ensemble.describe_problem()
     return {
         "quorum": ensemble.has_quorum,
-        "leader": ensemble.leader,
-        "followers": ensemble.followers,
-        "lost": ensemble.lost,
-        "synced": ensemble.synced,
-        "size": ensemble.size,
+        "leader": ensemble.sole_leader,
+        "followers": ensemble.follower_hosts,
+        "lost": ensemble.non_serving_hosts,
+        "synced": ensemble.synced_follower_count,
+        "size": ensemble.member_count,
         "healthy": ensemble.has_quorum and not problem,
         "why": problem or ensemble.describe_roles(),
     }

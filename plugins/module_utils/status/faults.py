@@ -10,16 +10,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model i
 
 def faults_explaining_service_outage(host: Host, service: catalogue.Service, *other_faults: str) -> set[str]:
     """Return the faults that keep a service from working, including `other_faults`. No fault explains a stopped unit."""
-    if not host.is_unit_running(service.unit):
+    if not host.is_unit_running(service.main_unit):
         return set()
-    return {causes.wrong_own_name_fault(host.name), causes.restart_loop_fault(host.name, service.unit), *other_faults}
+    return {causes.wrong_own_name_fault(host.name), causes.restart_loop_fault(host.name, service.main_unit), *other_faults}
 
 
 def faults_explaining_absent_server(view: ClusterView) -> set[str]:
     """Return the faults that keep any ZooKeeper server out of the ensemble."""
     faults = {causes.ZOOKEEPER_BLOCKED}
     for host in view.hosts_in_group(ZOOKEEPER):
-        faults |= {causes.wrong_own_name_fault(host.name), causes.restart_loop_fault(host.name, catalogue.ZOOKEEPER.unit)}
+        faults |= {causes.wrong_own_name_fault(host.name), causes.restart_loop_fault(host.name, catalogue.ZOOKEEPER.main_unit)}
     return faults
 
 

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import moved_reason
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import describe_address_change
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import (
     HostFacts,
     Listener,
@@ -101,4 +101,4 @@ def _may_use_nat(host: Host, name: str, own_lookup: Lookup | None, listeners: Ma
     for kind, listener in listeners.items():
         if kind != "zookeeper_client":  # zookeeper_client_address may bind this port elsewhere.
             bound.update(listener.addresses)
-    return own_lookup is None or not moved_reason(name, own_lookup.addresses, bound)
+    return own_lookup is None or not describe_address_change(name, own_lookup.addresses, bound)

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import listeners
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import listening_addresses_by_port
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.boot_files import SAVED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import addresses_by_name
@@ -36,7 +36,7 @@ def probe_names_and_listeners(own_name: str, peers: Sequence[str], timeout_s: fl
     own_lookup = names[own_name]
     return {
         "addresses": read_own_addresses(),
-        "listeners": {str(port): sorted(addresses) for port, addresses in listeners().items()},
+        "listeners": {str(port): sorted(addresses) for port, addresses in listening_addresses_by_port().items()},
         "names": names,
         "is_managed": own_name in deployed,
         "can_bind": not own_lookup or not own_lookup["addresses"] or tcp_probe.can_bind_address(own_lookup["addresses"][0]),
@@ -52,7 +52,7 @@ def resolve_and_test_name(name: str, port: int, deployed: Sequence[str], timeout
     addresses = tcp_probe.resolve_name(name)
     connects = False
     if port and addresses and addresses[0] not in deployed and not tcp_probe.is_loopback(addresses[0]):
-        connects = not tcp_probe.connect(addresses[0], port, timeout_s)
+        connects = not tcp_probe.probe_port(addresses[0], port, timeout_s)
     return {"addresses": addresses, "connects": connects}
 
 

@@ -143,7 +143,7 @@ def _describe_worker_state(view: ClusterView, host: Host) -> str:
 
 
 def _build_auxiliary_service_entry(view: ClusterView, host: Host, service: Service) -> dict[str, Any]:
-    is_up = host.unit_states.get(service.unit, {}).get("active") == "active"
+    is_up = host.unit_states.get(service.main_unit, {}).get("active") == "active"
     url = None
     if service.name == "history":
         url = _build_leader_proxy_url(view, "/history-server/") if view.cluster.secure else view.cluster.history_url

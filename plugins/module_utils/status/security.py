@@ -67,7 +67,7 @@ def _find_first_expiring_certificates(probes: Probes) -> Iterator[tuple[str, Map
 def build_certificate_entries(probes: Probes) -> list[dict[str, str]]:
     """Return the report's entries for each host's earliest expiry, sorted by time."""
     entries = [
-        {"host": host, "path": first["path"], "expires": health.iso_time(first["not_after"])}
+        {"host": host, "path": first["path"], "expires": health.format_iso_time(first["not_after"])}
         for host, first in _find_first_expiring_certificates(probes)
     ]
     return sorted(entries, key=lambda entry: entry["expires"])
@@ -77,7 +77,7 @@ def find_security_problems(probes: Probes, now_s: float) -> Iterator[health.Prob
     """Yield the expired certificates and the unprotected services of a secure cluster."""
     for host, first in _find_first_expiring_certificates(probes):
         if first["not_after"] <= now_s:
-            yield health.certificate_expiry(host, first["path"], first["not_after"], now_s)
+            yield health.certificate_expiry_problem(host, first["path"], first["not_after"], now_s)
     for host, probe in probes.items():
         for one in probe.get("exposed", ()):
             message = (
@@ -99,7 +99,7 @@ def find_expiry_warnings(probes: Probes, now_s: float) -> list[str]:
         return []
     not_after, host, path = due[0]
     more = f" (and {len(due) - 1} more soon afterwards)" if len(due) > 1 else ""
-    first = health.certificate_expiry(host, path, not_after, now_s)
+    first = health.certificate_expiry_problem(host, path, not_after, now_s)
     return [f"{first.message}{more}; {first.fix}"]
 
 

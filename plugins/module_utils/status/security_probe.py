@@ -14,10 +14,10 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import (
     VERSIONS_FILE,
     parse_versions,
-    rotation_target,
+    rotation_target_version,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import LIMIT, open_file, text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import LIMIT, open_file, read_text_or_empty
 
 #: The role `certificates` writes this file on each host of a secure cluster. All users can read it.
 EXPIRY_FILE = Path("/etc/spark-ha/tls/expiry.json")
@@ -77,12 +77,12 @@ def read_secret_versions(state_dir: str) -> dict[str, int]:
 
 def is_rotation_unfinished(state_dir: str) -> bool:
     """Return whether this host has not yet received the last step of a rotation of the cluster secret."""
-    return bool(rotation_target(_read_secret_versions_file(state_dir)))
+    return bool(rotation_target_version(_read_secret_versions_file(state_dir)))
 
 
 def hash_trusted_cas() -> dict[str, str]:
     """Return the SHA-256 of the CA certificates that this host trusts, by kind of CA."""
-    texts = {kind: text_or_empty(pages.ACCESS_DIR / f"{kind}-ca.pem") for kind in ("web", "zookeeper")}
+    texts = {kind: read_text_or_empty(pages.ACCESS_DIR / f"{kind}-ca.pem") for kind in ("web", "zookeeper")}
     return {kind: hashlib.sha256(text.encode()).hexdigest() for kind, text in texts.items() if text}
 
 
@@ -97,7 +97,9 @@ def _create_unverified_tls_context() -> ssl.SSLContext:
 def probe_http_protection(address: str, port: int, path: str, timeout_s: float) -> str:
     """Send a request without credentials. Return UNENCRYPTED, UNAUTHENTICATED, or "" if the service rejects it or is down."""
     try:
-        response = pages.request(pages.join_endpoint(address, port), path, timeout_s, pages.PAGE_LIMIT, _create_unverified_tls_context())
+        response = pages.send_get_request(
+            pages.join_endpoint(address, port), path, timeout_s, pages.PAGE_LIMIT, _create_unverified_tls_context()
+        )
     except pages.PageError:
         return ""
     if not response.encrypted:

@@ -60,7 +60,7 @@ CONSTRAINTS = (
 RELATIONS_QUERY = "SELECT relname FROM pg_class WHERE pg_table_is_visible(oid) AND relname = upper(relname)"
 
 
-def find_missing(relations: Collection[str]) -> list[Constraint]:
+def find_missing_constraints(relations: Collection[str]) -> list[Constraint]:
     """Return the constraints that the existing tables lack. `relations` is the result of RELATIONS_QUERY."""
     return [constraint for constraint in CONSTRAINTS if constraint.table in relations and constraint.name not in relations]
 
@@ -73,7 +73,7 @@ def duplicates_query(constraint: Constraint) -> str:
     )
 
 
-def create_statement(constraint: Constraint) -> str:
+def unique_index_statement(constraint: Constraint) -> str:
     """Return the statement that adds a constraint."""
     return f'CREATE UNIQUE INDEX IF NOT EXISTS "{constraint.name}" ON "{constraint.table}" ({constraint.columns})'
 
@@ -92,12 +92,12 @@ def describe_duplicates(duplicates: Sequence[str], relations: Collection[str]) -
         "",
         "BEGIN;",
     ]
-    for constraint in find_missing(relations):
-        lines += _merge_statements(constraint, relations)
+    for constraint in find_missing_constraints(relations):
+        lines += _merge_duplicates_statements(constraint, relations)
     return "\n".join([*lines, "COMMIT;"])
 
 
-def _merge_statements(constraint: Constraint, relations: Collection[str]) -> list[str]:
+def _merge_duplicates_statements(constraint: Constraint, relations: Collection[str]) -> list[str]:
     """Return the statements that move the children of each duplicate to the oldest entry, and delete the duplicate.
 
     A duplicate's parameters and storage descriptor remain. Hive reaches them only through the deleted id, which it never reuses.

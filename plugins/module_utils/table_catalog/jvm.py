@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import credentials
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import subprocess_user_arguments
 
 MAIN_CLASS = "py4j.GatewayServer"
 #: The server listens on a free port of loopback, prints that port and a token, and exits when its standard input closes.
@@ -37,16 +37,16 @@ class Jvm:
     protocol: Any
 
     @contextlib.contextmanager
-    def errors_as(self, kind: type[Exception]) -> Iterator[None]:
+    def convert_java_errors(self, kind: type[Exception]) -> Iterator[None]:
         """Convert a Java exception to `kind`, with the messages of the exception and of its root cause."""
         try:
             yield
         except self.protocol.Py4JJavaError as error:
-            raise kind(_describe(error.java_exception)) from None
+            raise kind(_describe_java_exception(error.java_exception)) from None
 
 
 @contextlib.contextmanager
-def running(command: Sequence[str], spark_home: str, user: str, environment: Mapping[str, str]) -> Iterator[Jvm]:
+def run_jvm(command: Sequence[str], spark_home: str, user: str, environment: Mapping[str, str]) -> Iterator[Jvm]:
     """Run a command whose main class is MAIN_CLASS. Raises JvmError, also for a Java exception in the block."""
     sys.path += map(str, Path(spark_home).glob("python/lib/py4j-*.zip"))
     gateways = importlib.import_module("py4j.java_gateway")
@@ -62,7 +62,7 @@ def running(command: Sequence[str], spark_home: str, user: str, environment: Map
             text=True,
             cwd=directory,
             env={"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": account.pw_dir, "USER": user, "LANG": "C.UTF-8", **environment},
-            **credentials(account),
+            **subprocess_user_arguments(account),
         ) as process:
             watchdog = threading.Timer(TIMEOUT_S, process.kill)
             watchdog.start()
@@ -70,11 +70,11 @@ def running(command: Sequence[str], spark_home: str, user: str, environment: Map
                 port, token = _read_address(process.stdout or ())
                 gateway = gateways.JavaGateway(gateway_parameters=gateways.GatewayParameters(port=port, auth_token=token))
                 jvm = Jvm(gateway.jvm, directory, protocol)
-                with contextlib.closing(gateway), jvm.errors_as(JvmError):
+                with contextlib.closing(gateway), jvm.convert_java_errors(JvmError):
                     yield jvm
             except (EOFError, protocol.Py4JError):
                 cause = f"did not finish within {TIMEOUT_S} s" if watchdog.finished.is_set() else "failed"
-                raise JvmError(f"Java {cause}. Its log ends with: {_tail(log)}") from None
+                raise JvmError(f"Java {cause}. Its log ends with: {_read_log_tail(log)}") from None
             finally:
                 process.terminate()
                 process.wait()
@@ -90,7 +90,7 @@ def _read_address(output: IO[str] | Sequence[str]) -> tuple[int, str]:
     raise EOFError
 
 
-def _describe(exception: Any) -> str:
+def _describe_java_exception(exception: Any) -> str:
     root_cause = exception
     while root_cause.getCause() is not None:
         root_cause = root_cause.getCause()
@@ -98,6 +98,6 @@ def _describe(exception: Any) -> str:
     return messages[0] if messages[1] in messages[0] else f"{messages[0]} ({root_cause.getClass().getSimpleName()}: {messages[1]})"
 
 
-def _tail(log: IO[bytes]) -> str:
+def _read_log_tail(log: IO[bytes]) -> str:
     log.seek(max(0, log.seek(0, os.SEEK_END) - _QUOTED_LOG_BYTES))
     return " ".join(log.read().decode(errors="replace").split())

@@ -59,7 +59,7 @@ class Database:
     user: str
 
 
-def url_of(variables: Variables) -> str:
+def catalog_url(variables: Variables) -> str:
     """Return spark_catalog_url, or an empty string if the variable selects no database."""
     url = str(variables.get(URL_VARIABLE) or "").strip()
     return "" if url.lower() == NO_CATALOG else url
@@ -79,7 +79,7 @@ def parse_url(url: str) -> Database:
         address = _SERVER.fullmatch(server)
         if address is None or not 0 < int(address["port"] or 1) <= _MAX_PORT:
             raise ValueError(f"{server!r} is not a host with an optional port.")
-    options = _driver_options(match["query"] or "")
+    options = _jdbc_driver_options(match["query"] or "")
     user = options.pop("user", "") or unquote(match["login"] or DEFAULT_USER)
     if len(servers) > 1:
         # By default, the driver uses the first server that responds, even a read-only replica.
@@ -88,7 +88,7 @@ def parse_url(url: str) -> Database:
     return Database(f"jdbc:postgresql://{match['servers']}/{match['database']}?{query}", user)
 
 
-def _driver_options(query: str) -> dict[str, str]:
+def _jdbc_driver_options(query: str) -> dict[str, str]:
     """Return the JDBC driver's options for a URL's query. The option `ssl` needs no value."""
     options = {_DRIVER_NAMES.get(name, name): value for name, value in parse_qsl(query, keep_blank_values=True)}
     if options.get("sslrootcert") == "system":
@@ -97,9 +97,9 @@ def _driver_options(query: str) -> dict[str, str]:
     return _DEFAULT_OPTIONS | options
 
 
-def properties(variables: Variables) -> dict[str, str]:
+def catalog_properties(variables: Variables) -> dict[str, str]:
     """Return the properties with which Spark's Hive client uses the database. Raises ValueError."""
-    url = url_of(variables)
+    url = catalog_url(variables)
     if not url:
         return {}
     database = parse_url(url)
@@ -117,7 +117,7 @@ def properties(variables: Variables) -> dict[str, str]:
     }
 
 
-def sharing_properties(variables: Variables) -> dict[str, str]:
+def table_sharing_properties(variables: Variables) -> dict[str, str]:
     """Return the property that makes the new tables of a mounted warehouse readable by all users."""
     warehouse = variables["spark_warehouse_dir"]
     return {SHARED_WAREHOUSE_KEY: warehouse} if variables.get("spark_share_tables") and warehouse.startswith("/") else {}

@@ -53,10 +53,10 @@ class Contents:
 
 
 @contextlib.contextmanager
-def connect(spark: Installation, database: Database, password: str) -> Iterator[Any]:
+def open_jdbc_connection(spark: Installation, database: Database, password: str) -> Iterator[Any]:
     """Yield a connection of the JDBC driver that jobs use. This needs no configuration file. Raises JvmError."""
     class_path = f"{spark.spark_home}/extra-jars/*:{spark.spark_home}/jars/*"
-    with jvm.running([spark.java, "-cp", class_path, jvm.MAIN_CLASS], spark.spark_home, spark.user, {}) as java:
+    with jvm.run_jvm([spark.java, "-cp", class_path, jvm.MAIN_CLASS], spark.spark_home, spark.user, {}) as java:
         properties = java.classes.java.util.Properties()
         properties.setProperty("user", database.user)
         properties.setProperty("password", password)
@@ -67,20 +67,22 @@ def connect(spark: Installation, database: Database, password: str) -> Iterator[
 def check_login(spark: Installation, database: Database, password: str) -> None:
     """Log in, and check that the user can write the catalog. Raises CatalogError."""
     try:
-        with connect(spark, database, password) as connection:
+        with open_jdbc_connection(spark, database, password) as connection:
             row = connection.createStatement().executeQuery(_ACCESS_QUERY)
             row.next()
             is_writable = row.getBoolean(1)
             may_create = row.getBoolean(2)
     except jvm.JvmError as error:
-        raise CatalogError(f"The user {database.user} cannot log in to {database.jdbc_url}: {error}. {login_advice(str(error))}") from None
+        raise CatalogError(
+            f"The user {database.user} cannot log in to {database.jdbc_url}: {error}. {suggest_login_fix(str(error))}"
+        ) from None
     if not is_writable:
         raise CatalogError(f"{database.jdbc_url} is read-only. Set {URL_VARIABLE} to the primary server, or list all servers in it.")
     if not may_create:
         raise CatalogError(f"The user {database.user} cannot create tables in {database.jdbc_url}. Make that user the database's owner.")
 
 
-def login_advice(error: str) -> str:
+def suggest_login_fix(error: str) -> str:
     """Return the fix for an error of PostgreSQL or its driver."""
     if "password authentication failed" in error:
         return f"Correct {PASSWORD_VARIABLE}, or the user in {URL_VARIABLE}."
@@ -101,16 +103,16 @@ def login_advice(error: str) -> str:
 def add_constraints(spark: Installation, database: Database, password: str) -> None:
     """Add the missing unique constraints to the schema's existing tables. Raises CatalogError, and adds none, if duplicates exist."""
     try:
-        with connect(spark, database, password) as connection:
+        with open_jdbc_connection(spark, database, password) as connection:
             relations = _query_column(connection, constraints.RELATIONS_QUERY)
-            missing = constraints.find_missing(relations)
+            missing = constraints.find_missing_constraints(relations)
             duplicates = []
             for constraint in missing:
                 duplicates += _query_column(connection, constraints.duplicates_query(constraint))
             if duplicates:
                 raise CatalogError(constraints.describe_duplicates(duplicates, relations))
             for constraint in missing:
-                connection.createStatement().execute(constraints.create_statement(constraint))
+                connection.createStatement().execute(constraints.unique_index_statement(constraint))
     except jvm.JvmError as error:
         raise CatalogError(
             f"Cannot add the unique constraints to {database.jdbc_url}: {error}. "
@@ -126,7 +128,7 @@ def _query_column(connection: Any, query: str) -> list[str]:
     return values
 
 
-def prepare(spark: Installation, warehouse: str) -> Contents:
+def prepare_catalog_schema(spark: Installation, warehouse: str) -> Contents:
     """Create the missing parts of the schema with the deployed configuration, and compare the catalog with the warehouse.
 
     Raises CatalogError.
@@ -138,12 +140,12 @@ def prepare(spark: Installation, warehouse: str) -> Contents:
     command += ["--class", jvm.MAIN_CLASS, "spark-internal"]
     environment = {"SPARK_HOME": spark.spark_home, "SPARK_CONF_DIR": spark.conf_dir}
     try:
-        with jvm.running(command, spark.spark_home, spark.user, environment) as java:
+        with jvm.run_jvm(command, spark.spark_home, spark.user, environment) as java:
             session = java.classes.org.apache.spark.sql.SparkSession.builder().getOrCreate()
             for statement in _SETUP_STATEMENTS:
                 session.sql(statement.format(database=_SETUP_DATABASE, directory=java.directory))
             storage = MountedStorage() if warehouse.startswith("/") else HadoopStorage(java, session)
-            statements = tables.registration_statements(storage, warehouse, lambda database: _table_names(session, database))
+            statements = tables.registration_statements(storage, warehouse, lambda database: _list_table_names(session, database))
             return Contents(session.catalog().getDatabase("spark_catalog.default").locationUri(), statements)
     except (jvm.JvmError, OSError) as error:
         raise CatalogError(
@@ -151,7 +153,7 @@ def prepare(spark: Installation, warehouse: str) -> Contents:
         ) from None
 
 
-def _table_names(session: Any, database: str) -> set[str]:
+def _list_table_names(session: Any, database: str) -> set[str]:
     name = f"spark_catalog.`{database}`"
     if not session.catalog().databaseExists(name):
         return set()

@@ -10,20 +10,20 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.jvm import Jvm
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.tables import Entry
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import acting_as
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import switch_effective_user
 
 
 class MountedStorage:
     """Reads each directory as its owner, because separate users' tables are private, and NFS may map root to an unprivileged user."""
 
-    def entries(self, path: str) -> list[Entry]:
+    def list_directory(self, path: str) -> list[Entry]:
         """Return the entries of a directory. Raises OSError."""
-        with acting_as(_owner(Path(path))), os.scandir(path) as entries:
+        with switch_effective_user(_find_path_owner(Path(path))), os.scandir(path) as entries:
             return [Entry(entry.name, entry.is_dir()) for entry in entries]
 
     def is_directory(self, path: str) -> bool:
         """Return whether a path exists and is a directory. Raises OSError."""
-        with acting_as(_owner(Path(path))):
+        with switch_effective_user(_find_path_owner(Path(path))):
             return Path(path).is_dir()
 
 
@@ -34,9 +34,9 @@ class HadoopStorage:
         self._jvm = jvm
         self._configuration = session.sparkContext().hadoopConfiguration()
 
-    def entries(self, path: str) -> Iterator[Entry]:
+    def list_directory(self, path: str) -> Iterator[Entry]:
         """Yield the entries of a directory. Raises OSError."""
-        with self._jvm.errors_as(OSError):
+        with self._jvm.convert_java_errors(OSError):
             location = self._jvm.classes.org.apache.hadoop.fs.Path(path)
             statuses = location.getFileSystem(self._configuration).listStatusIterator(location)
             while statuses.hasNext():
@@ -45,16 +45,16 @@ class HadoopStorage:
 
     def is_directory(self, path: str) -> bool:
         """Return whether a path exists and is a directory. Raises OSError."""
-        with self._jvm.errors_as(OSError):
+        with self._jvm.convert_java_errors(OSError):
             location = self._jvm.classes.org.apache.hadoop.fs.Path(path)
             return bool(location.getFileSystem(self._configuration).isDirectory(location))
 
 
-def _owner(path: Path) -> pwd.struct_passwd | None:
+def _find_path_owner(path: Path) -> pwd.struct_passwd | None:
     """Return the owner of a path or of its nearest visible parent, or None if the owner has no account."""
     try:
         return pwd.getpwuid(path.stat().st_uid)
     except KeyError:
         return None
     except OSError:
-        return _owner(path.parent)
+        return _find_path_owner(path.parent)

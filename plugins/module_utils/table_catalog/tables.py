@@ -32,7 +32,7 @@ class Entry:
 class Storage(Protocol):
     """The file system of a warehouse. Both methods raise OSError."""
 
-    def entries(self, path: str) -> Iterable[Entry]:
+    def list_directory(self, path: str) -> Iterable[Entry]:
         """Return the entries of a directory."""
 
     def is_directory(self, path: str) -> bool:
@@ -50,15 +50,15 @@ class Layout:
 def registration_statements(storage: Storage, warehouse: str, registered: Callable[[str], Collection[str]]) -> list[str]:
     """Return the SQL statements that register the missing tables. `registered` returns the names of a database's tables."""
     statements = []
-    for database, directory in _databases(storage, warehouse.rstrip("/")):
+    for database, directory in _list_databases(storage, warehouse.rstrip("/")):
         try:
-            names = set(_directories(storage, directory)).difference(registered(database))
+            names = set(_list_subdirectories(storage, directory)).difference(registered(database))
         except OSError as error:
             statements.append(f"-- {directory} cannot be read ({error.strerror or error}), so its tables are not listed.")
             continue
         lines = []
         for name in sorted(filter(_NAME.fullmatch, names)):
-            lines += _register(storage, f"`{database}`.`{name}`", f"{directory}/{name}")
+            lines += _statements_to_register_table(storage, f"`{database}`.`{name}`", f"{directory}/{name}")
         if lines and database != "default":
             statements.append(f"CREATE DATABASE IF NOT EXISTS `{database}`;")
         statements += lines
@@ -70,23 +70,23 @@ def is_same_location(recorded: str, warehouse: str) -> bool:
     return re.sub(r"^file:(//)?", "", unquote(recorded)).rstrip("/") == warehouse.rstrip("/")
 
 
-def _databases(storage: Storage, warehouse: str) -> Iterator[tuple[str, str]]:
+def _list_databases(storage: Storage, warehouse: str) -> Iterator[tuple[str, str]]:
     """Yield the name and the directory of each database."""
     if not storage.is_directory(warehouse):
         return
     yield "default", warehouse
-    for name in sorted(_directories(storage, warehouse)):
+    for name in sorted(_list_subdirectories(storage, warehouse)):
         if name.endswith(".db") and _NAME.fullmatch(name.removesuffix(".db")):
             yield name.removesuffix(".db"), f"{warehouse}/{name}"
 
 
-def _directories(storage: Storage, path: str) -> list[str]:
-    return [entry.name for entry in storage.entries(path) if entry.is_directory]
+def _list_subdirectories(storage: Storage, path: str) -> list[str]:
+    return [entry.name for entry in storage.list_directory(path) if entry.is_directory]
 
 
-def _register(storage: Storage, table: str, path: str) -> list[str]:
+def _statements_to_register_table(storage: Storage, table: str, path: str) -> list[str]:
     try:
-        layout = _table_layout(storage, path)
+        layout = _detect_table_layout(storage, path)
     except OSError:
         layout = Layout(_UNKNOWN_FORMAT)
     if layout is None:
@@ -104,21 +104,21 @@ def _register(storage: Storage, table: str, path: str) -> list[str]:
     return lines
 
 
-def _table_layout(storage: Storage, path: str) -> Layout | None:
+def _detect_table_layout(storage: Storage, path: str) -> Layout | None:
     """Return a table's layout, or None for a directory that has no data or that belongs to Iceberg's own catalog."""
     for directory, table_format in _LOG_DIRECTORIES.items():
         if storage.is_directory(f"{path}/{directory}"):
             return Layout(table_format)
     if storage.is_directory(f"{path}/metadata"):
         return None
-    return _file_layout(storage, path, depth=0)
+    return _detect_layout_from_files(storage, path, depth=0)
 
 
-def _file_layout(storage: Storage, path: str, depth: int) -> Layout | None:
+def _detect_layout_from_files(storage: Storage, path: str, depth: int) -> Layout | None:
     """Return the layout of the first data file in a table or a partition."""
-    for entry in storage.entries(path):
+    for entry in storage.list_directory(path):
         if entry.is_directory and "=" in entry.name and depth < _MAX_DEPTH:
-            layout = _file_layout(storage, f"{path}/{entry.name}", depth + 1)
+            layout = _detect_layout_from_files(storage, f"{path}/{entry.name}", depth + 1)
             if layout:
                 return layout
         elif not entry.is_directory and not entry.name.startswith((".", "_")):

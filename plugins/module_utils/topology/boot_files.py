@@ -32,9 +32,9 @@ WantedBy=multi-user.target
 """
 
 
-def contents(path: str, text: str, own_names: Iterable[str], python: str) -> dict[str, str]:
+def build_boot_file_contents(path: str, text: str, own_names: Iterable[str], python: str) -> dict[str, str]:
     """Return the content of each file. ``text`` is the rendered content of the hosts file at ``path``."""
-    saved = {"lines": marked_block.split(text)[1], "own_names": list(dict.fromkeys(own_names))}
+    saved = {"lines": marked_block.split_managed_block(text)[1], "own_names": list(dict.fromkeys(own_names))}
     return {
         SAVED: json.dumps(saved, indent=1) + "\n",
         SCRIPT: build_script(restore_names, [etc_hosts, marked_block]),

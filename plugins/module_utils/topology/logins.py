@@ -6,7 +6,7 @@ import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import Peer, accepts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import Peer, accepts_client_key
 
 #: A marker file in ~/.ssh. It is created before authorized_keys or known_hosts changes, and removed when the test logins succeed.
 MARKER = "spark-ha-unverified"
@@ -21,7 +21,7 @@ class Pending:
     changed: frozenset[str] = frozenset()
     failed: frozenset[str] = frozenset()
 
-    def text(self) -> str:
+    def to_json(self) -> str:
         """Return the text of the marker file."""
         return json.dumps({"changed": sorted(self.changed), "failed": sorted(self.failed)}) + "\n"
 
@@ -35,7 +35,7 @@ class Login:
     port: int
 
 
-def parse_pending(text: str, peers: Sequence[Peer]) -> Pending:
+def parse_pending_logins(text: str, peers: Sequence[Peer]) -> Pending:
     """Parse the marker file. An empty text lists no peer, and a corrupt text counts as a change of every peer."""
     if not text:
         return Pending()
@@ -46,7 +46,7 @@ def parse_pending(text: str, peers: Sequence[Peer]) -> Pending:
         return Pending(frozenset(peer.host for peer in peers))
 
 
-def select(peers: Sequence[Peer], me: str, pending: Pending) -> list[Login]:
+def select_test_logins(peers: Sequence[Peer], me: str, pending: Pending) -> list[Login]:
     """Return the logins that the host ``me`` must try.
 
     Every host logs in to itself, to one peer whose keys changed, and to each peer whose login failed earlier. A master logs in to every
@@ -55,7 +55,7 @@ def select(peers: Sequence[Peer], me: str, pending: Pending) -> list[Login]:
     """
     index = next(number for number, peer in enumerate(peers) if peer.host == me)
     own = peers[index]
-    others = [peer for peer in (*peers[index + 1 :], *peers[:index]) if peer.in_run and accepts(peer, own)]
+    others = [peer for peer in (*peers[index + 1 :], *peers[:index]) if peer.in_run and accepts_client_key(peer, own)]
     changed = [peer.host for peer in others if peer.host in pending.changed]
     # Choose which changed peer to test. If this host's own keys changed, take the next changed peer in the list. Otherwise choose by this
     # host's index, which spreads the logins over the peers. sshd limits the number of simultaneous logins.
@@ -65,25 +65,25 @@ def select(peers: Sequence[Peer], me: str, pending: Pending) -> list[Login]:
     return [Login(me, "localhost", own.port), *(Login(peer.host, peer.address, peer.port) for peer in targets)]
 
 
-def remaining(peers: Sequence[Peer], pending: Pending, failed: Collection[str]) -> Pending | None:
+def logins_to_retry(peers: Sequence[Peer], pending: Pending, failed: Collection[str]) -> Pending | None:
     """Return the failed logins that the next run must retry, or None. Earlier failures for peers outside this run are kept."""
     postponed = {peer.host for peer in peers if not peer.in_run and peer.host in pending.failed}
     hosts = frozenset({*failed, *postponed})
     return Pending(failed=hosts) if hosts else None
 
 
-def unknown_peers(peers: Sequence[Peer], authorized: Collection[str]) -> list[str]:
+def peers_without_key_exchange(peers: Sequence[Peer], authorized: Collection[str]) -> list[str]:
     """Return the peers that are not in this playbook run and have never exchanged ssh keys with this host."""
     return [peer.host for peer in peers if not peer.in_run and peer.host not in authorized]
 
 
-def is_isolated(peers: Sequence[Peer], unknown: Collection[str]) -> bool:
+def is_isolated_from_masters(peers: Sequence[Peer], unknown: Collection[str]) -> bool:
     """Return whether this host has exchanged keys with none of the masters."""
     masters = [peer.host for peer in peers if peer.master]
     return bool(masters) and all(host in unknown for host in masters)
 
 
-def unknown_message(unknown: Sequence[str], isolated_host: str = "") -> str:
+def describe_missing_key_exchange(unknown: Sequence[str], isolated_host: str = "") -> str:
     """Return the message about peers that have not exchanged keys with the hosts of this run."""
     more = f" and {len(unknown) - LISTED_HOSTS} more" if len(unknown) > LISTED_HOSTS else ""
     return (

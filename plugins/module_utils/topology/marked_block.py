@@ -8,7 +8,7 @@ BEGIN = "# BEGIN spark-ha"
 END = "# END spark-ha"
 
 
-def split(text: str) -> tuple[list[str], list[str]]:
+def split_managed_block(text: str) -> tuple[list[str], list[str]]:
     """Return the lines outside and inside the block. Lines after a BEGIN marker without an END marker count as outside."""
     outside: list[str] = []
     block: list[str] = []
@@ -28,7 +28,7 @@ def split(text: str) -> tuple[list[str], list[str]]:
     return outside + (pending or []), block
 
 
-def join(outside: Sequence[str], block: Sequence[str]) -> str:
+def append_managed_block(outside: Sequence[str], block: Sequence[str]) -> str:
     """Return the file's text with the block at the end, or an empty string if there are no lines."""
     lines = [*outside, *([BEGIN, *block, END] if block else [])]
     return "\n".join(lines) + "\n" if lines else ""

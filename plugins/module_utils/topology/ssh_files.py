@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.marked_block import join, split
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.marked_block import append_managed_block, split_managed_block
 
 
 @dataclass(frozen=True)
@@ -39,18 +39,18 @@ def parse_peers(text: str) -> list[Peer]:
     return [Peer(**item | {name: tuple(item.get(name, ())) for name in lists}) for item in json.loads(text)]
 
 
-def accepts(server: Peer, client: Peer) -> bool:
+def accepts_client_key(server: Peer, client: Peer) -> bool:
     """Return whether ``server`` accepts the key of ``client``. A job must not be able to log in to a host that runs no jobs."""
     return server.exposed or not client.exposed
 
 
-def expose_shared_keys(peers: Sequence[Peer], authorized: str = "") -> list[Peer]:
+def mark_shared_keys_exposed(peers: Sequence[Peer], authorized: str = "") -> list[Peer]:
     """Also mark each peer as exposed that has the key of an exposed peer.
 
     Such hosts usually share the home directory, so they must all write the same authorized_keys, and jobs can change that file.
     ``authorized`` is this host's authorized_keys, which supplies the keys of the peers outside this run.
     """
-    earlier = {_tag(line): " ".join(line.split()[-3:-1]) for line in split(authorized)[1]}
+    earlier = {_parse_host_tag(line): " ".join(line.split()[-3:-1]) for line in split_managed_block(authorized)[1]}
     keys = {peer.host: peer.key or earlier.get(peer.host) for peer in peers}
     exposed_keys = {keys[peer.host] for peer in peers if peer.exposed} - {None}
     return [replace(peer, exposed=True) if keys[peer.host] in exposed_keys else peer for peer in peers]
@@ -59,16 +59,16 @@ def expose_shared_keys(peers: Sequence[Peer], authorized: str = "") -> list[Peer
 def accepted_peers(peers: Sequence[Peer], me: str) -> list[Peer]:
     """Return the peers whose keys the host ``me`` accepts."""
     own = next(peer for peer in peers if peer.host == me)
-    return [peer for peer in peers if accepts(own, peer)]
+    return [peer for peer in peers if accepts_client_key(own, peer)]
 
 
-def authorized_keys(text: str, peers: Sequence[Peer]) -> str:
+def render_authorized_keys(text: str, peers: Sequence[Peer]) -> str:
     """Return authorized_keys with one line per peer in the managed block.
 
     The key of any other host is removed from the block. Lines outside the block are preserved.
     """
-    outside, block = split(text)
-    kept = {_tag(line): line for line in block if _tag(line)}
+    outside, block = split_managed_block(text)
+    kept = {_parse_host_tag(line): line for line in block if _parse_host_tag(line)}
     lines = []
     for peer in peers:
         if peer.key:
@@ -77,20 +77,20 @@ def authorized_keys(text: str, peers: Sequence[Peer]) -> str:
             lines.append(f"{restriction}{kind} {blob} spark-ha:{peer.host}")
         elif peer.host in kept:
             lines.append(kept[peer.host])
-    return str(join(outside, lines))
+    return str(append_managed_block(outside, lines))
 
 
-def known_hosts(text: str, peers: Sequence[Peer], me: str) -> str:
+def render_known_hosts(text: str, peers: Sequence[Peer], me: str) -> str:
     """Return known_hosts with every peer's host keys in the managed block. The keys of ``me`` also apply to localhost.
 
     So do the keys of each peer that has the same user key. Such hosts share the home directory, so they must all write the same file.
 
     A line outside the block is removed if it names a peer, because a stale key would make ssh reject that peer.
     """
-    outside, block = split(text)
+    outside, block = split_managed_block(text)
     kept: dict[str, list[str]] = {}
     for line in block:
-        kept.setdefault(_tag(line), []).append(line)
+        kept.setdefault(_parse_host_tag(line), []).append(line)
     lines: list[str] = []
     taken: set[str] = set()
     own_key = next((peer.key for peer in peers if peer.host == me), "")
@@ -104,12 +104,12 @@ def known_hosts(text: str, peers: Sequence[Peer], me: str) -> str:
         taken.update(entries)
         lines += [f"{','.join(entries)} {key} spark-ha:{peer.host}" for key in peer.host_keys]
     outside = [line for line in outside if line.startswith("#") or not taken & set((line.split() or [""])[0].split(","))]
-    return str(join(outside, lines))
+    return str(append_managed_block(outside, lines))
 
 
-def client_config(text: str, peers: Sequence[Peer]) -> str:
+def render_client_config(text: str, peers: Sequence[Peer]) -> str:
     """Return the ssh client configuration with the port of each peer whose sshd does not listen on port 22."""
-    outside, block = split(text)
+    outside, block = split_managed_block(text)
     kept = {name: line for line in block if line.startswith("Host ") for name in line.split()[1:]}
     lines = []
     for peer in peers:
@@ -117,26 +117,26 @@ def client_config(text: str, peers: Sequence[Peer]) -> str:
             # A peer without host keys is not in this run. Its facts were not gathered and its names may be incomplete, so reuse its line.
             earlier = "" if peer.host_keys else kept.get(peer.host, "")
             lines += [earlier or f"Host {' '.join(peer.names)}", f"  Port {peer.port}"]
-    return str(join(outside, lines))
+    return str(append_managed_block(outside, lines))
 
 
-def listed_hosts(text: str) -> set[str]:
+def hosts_in_managed_block(text: str) -> set[str]:
     """Return the hosts that have a line in the managed block of authorized_keys or known_hosts."""
-    return {_tag(line) for line in split(text)[1]} - {""}
+    return {_parse_host_tag(line) for line in split_managed_block(text)[1]} - {""}
 
 
-def changed_hosts(before: str, after: str) -> set[str]:
+def hosts_with_changed_lines(before: str, after: str) -> set[str]:
     """Return the hosts that have a new or different line in the managed block of authorized_keys or known_hosts."""
-    return {_tag(line) for line in set(split(after)[1]) - set(split(before)[1])} - {""}
+    return {_parse_host_tag(line) for line in set(split_managed_block(after)[1]) - set(split_managed_block(before)[1])} - {""}
 
 
-def _tag(line: str) -> str:
+def _parse_host_tag(line: str) -> str:
     """Return the host that a line of the managed block belongs to."""
     last = line.rpartition(" ")[2]
     return last.removeprefix("spark-ha:") if last.startswith("spark-ha:") else ""
 
 
-def explain(output: str, code: int | None) -> tuple[str, str]:
+def explain_ssh_failure(output: str, code: int | None) -> tuple[str, str]:
     """Return (reason, fix) for the output of the ssh client. A ``code`` of None means a timeout."""
     lines = [line.strip() for line in output.splitlines() if line.strip()]
     low = output.lower()
@@ -162,18 +162,18 @@ def explain(output: str, code: int | None) -> tuple[str, str]:
     return last, next((fix for word, fix in table.items() if word in low), "try the same login by hand with ssh -v.")
 
 
-def without_closing_notice(stderr: str) -> str:
+def strip_connection_closed_notice(stderr: str) -> str:
     """Remove the "Connection closed" line that ssh prints after every command with a terminal."""
     return re.sub(r"(Shared c|C)onnection to \S+ closed\.", "", stderr)
 
 
-def in_one_line(said: str) -> str:
+def condense_ssh_output(said: str) -> str:
     """Return the output of ssh as one line, without the banner that precedes the details of a changed host key."""
     line = " ".join(said.split())
     return line[max(line.find("Offending "), 0) :] if "IDENTIFICATION HAS CHANGED" in line else line
 
 
-def forget_host_key(said: str) -> str:
+def host_key_removal_command(said: str) -> str:
     """Return the command that removes a changed host key from known_hosts, or an empty string if ssh reported no changed key."""
     file = re.search(r"Offending .*?key in (.+?):\d+(?= |$)", said, re.MULTILINE)
     name = re.search(r"Host key for (\S+) has changed", said)

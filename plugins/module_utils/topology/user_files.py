@@ -7,13 +7,13 @@ import os
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import acting_as as acting_as
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import switch_effective_user as switch_effective_user
 
 #: The size limit of a file, in bytes. known_hosts needs about 1 kB for each host.
 LIMIT = 64 << 20
 
 
-def read(path: Path, retries: int = 5) -> str:
+def read_user_file(path: Path, retries: int = 5) -> str:
     """Return the file's text, or an empty string if the file is missing. Raises OSError."""
     try:
         # The user's own symlinks are harmless while acting as that user.
@@ -24,10 +24,10 @@ def read(path: Path, retries: int = 5) -> str:
         # NFS reports ESTALE if another host replaces the file between the open and the read.
         if error.errno != errno.ESTALE or not retries:
             raise
-        return read(path, retries - 1)
+        return read_user_file(path, retries - 1)
 
 
-def write(path: Path, text: str) -> None:
+def write_user_file(path: Path, text: str) -> None:
     """Replace the file atomically, with mode 0600. Raises OSError."""
     path.parent.mkdir(mode=0o700, exist_ok=True)
     atomic_files.write(path, text.encode(), 0o600, durable=True)

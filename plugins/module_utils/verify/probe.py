@@ -20,10 +20,10 @@ from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import REPAIR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.connectors import CONDITIONAL_WRITES_OPT_OUT
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import excerpt
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import known_secrets
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import acting_as, text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import directories_on_missing_disks
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import build_log_excerpt
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import read_configured_secrets
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty, switch_effective_user
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify import rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import Findings, Session
 
@@ -141,7 +141,7 @@ class Account:
     home: str
 
 
-def account(name: str) -> Account | None:
+def find_account(name: str) -> Account | None:
     """Return a user's account, or None if there is no such user."""
     try:
         entry = pwd.getpwnam(name)
@@ -150,9 +150,9 @@ def account(name: str) -> Account | None:
     return Account(name, entry.pw_uid, entry.pw_gid, os.getgrouplist(name, entry.pw_gid), entry.pw_dir)
 
 
-def fingerprint(request: Request) -> str:
+def installation_fingerprint(request: Request) -> str:
     """Return a digest that changes when the request, the configuration, a login profile, a program or a directory's permissions change."""
-    user = account(request.user)
+    user = find_account(request.user)
     files = [Path(path) for path in (request.spark_home, *request.programs, "/etc/profile", PAM_ENVIRONMENT)]
     profiles = [Path(user.home, name) for name in (".profile", ".bash_profile", ".bashrc") if user]
     files += profiles
@@ -165,9 +165,9 @@ def fingerprint(request: Request) -> str:
         files += sorted(Path("/etc/systemd/system", f"{request.worker_unit}.d").glob("*"))
         # The worker's unit records the checksums of its configuration when it starts. Include them, so that the verification runs again
         # after the worker has restarted with different systemd sandbox settings.
-        state.append(text_or_empty(Path("/run", request.worker_unit.removesuffix(".service"), "started-with")))
+        state.append(read_text_or_empty(Path("/run", request.worker_unit.removesuffix(".service"), "started-with")))
     for path in (*files, *map(Path, (request.conf_dir, *filter(None, (*request.directories, request.warehouse))))):
-        with contextlib.suppress(OSError), acting_as(owner if path in profiles else None):
+        with contextlib.suppress(OSError), switch_effective_user(owner if path in profiles else None):
             info = path.stat()
             changed = info.st_ctime_ns if stat.S_ISREG(info.st_mode) else 0
             state.append([str(path.resolve()), info.st_ino, info.st_mode, info.st_uid, info.st_gid, changed])
@@ -181,59 +181,63 @@ class Verification:
         self.request = request
         self.found = Findings()
         self.complete = True
-        self.defaults = rules.application_defaults(text_or_empty(Path(request.conf_dir, "spark-defaults.conf")))
+        self.defaults = rules.parse_spark_defaults(read_text_or_empty(Path(request.conf_dir, "spark-defaults.conf")))
         self._imported: set[tuple[str, str]] = set()
 
-    def run(self) -> Findings:
+    def run_checks(self) -> Findings:
         """Run the checks and return their findings."""
-        request, spark = self.request, account(self.request.user)
+        request, spark = self.request, find_account(self.request.user)
         if spark is None:
             return Findings([f"The user {request.user} (spark_user) does not exist. Run site.yml without --tags."])
         unit = {"SPARK_HOME": request.spark_home, "SPARK_CONF_DIR": request.conf_dir, "PATH": f"{request.spark_home}/bin:{PATH}"}
-        environment = self._environment(spark, unit, login=False)
+        environment = self._load_spark_environment(spark, unit, login=False)
         if environment is None:
             return self.found
         if request.s3_locations:
-            return self._check_s3(spark, environment)
-        service = self._session(spark, environment, PYTHON_VERSION)
-        ordinary = account(ORDINARY_USER) or Account(ORDINARY_USER, 65534, 65534, (), "/")
-        if private := _private_parent([service.spark_home, service.conf_dir, service.java, service.python]):
+            return self._check_s3_access(spark, environment)
+        service = self._probe_spark_java_and_python(spark, environment, PYTHON_VERSION)
+        ordinary = find_account(ORDINARY_USER) or Account(ORDINARY_USER, 65534, 65534, (), "/")
+        if private := _find_private_parent_dir([service.spark_home, service.conf_dir, service.java, service.python]):
             self.found.warnings.append(
                 f"Ordinary users cannot run Spark, because they cannot enter {private}. To allow it: chmod o+x {private}"
             )
         else:
-            self._check_user(ordinary, spark, service)
+            self._check_user_login_shell(ordinary, spark, service)
         # Check the Spark user only if no problem was found so far. A problem of the ordinary user would usually be reported twice.
         if not self.found.problems:
-            self._check_user(spark, spark, service)
-        warehouse = [request.warehouse] if request.warehouse and self._check_warehouse(spark) and self._check_tables(spark) else []
+            self._check_user_login_shell(spark, spark, service)
+        warehouse = (
+            [request.warehouse] if request.warehouse and self._check_warehouse(spark) and self._check_user_can_create_tables(spark) else []
+        )
         if request.worker_unit:
             directories = rules.worker_directories([*request.directories, *warehouse], environment, self.defaults)
-            missing = missing_disks()  # Preflight and the status report these directories.
-            self._check_directories(spark, "worker", request.worker_unit, [path for path in directories if path not in missing])
+            missing = directories_on_missing_disks()  # Preflight and the status report these directories.
+            self._check_directories_writable(spark, "worker", request.worker_unit, [path for path in directories if path not in missing])
         if request.connect_unit and warehouse:
-            self._check_directories(account(request.connect_user or spark.name) or spark, "Connect server", request.connect_unit, warehouse)
+            self._check_directories_writable(
+                find_account(request.connect_user or spark.name) or spark, "Connect server", request.connect_unit, warehouse
+            )
         return self.found
 
-    def _check_s3(self, spark: Account, environment: Mapping[str, str]) -> Findings:
+    def _check_s3_access(self, spark: Account, environment: Mapping[str, str]) -> Findings:
         home, locations = self.request.spark_home, self.request.s3_locations
-        variables = {"PYTHONPATH": _libraries(home), "PYSPARK_SUBMIT_ARGS": "--master local --deploy-mode client pyspark-shell"}
-        output, error = self._execute(spark, [sys.executable, "-B", "-c", S3, *locations], {**environment, **variables})
+        variables = {"PYTHONPATH": _spark_python_path(home), "PYSPARK_SUBMIT_ARGS": "--master local --deploy-mode client pyspark-shell"}
+        output, error = self._run_as_user(spark, [sys.executable, "-B", "-c", S3, *locations], {**environment, **variables})
         failures = [text.splitlines()[0].split("\t") for text in output.split(MARKER)[1:]]
         for url, step, cause in [(", ".join(locations), "list", error)] if error else failures:
             if step == CONDITIONAL_STEP:
-                self._report_conditional_write(url, cause)
+                self._report_conditional_write_error(url, cause)
                 continue
             (self.found.problems if step == "list" or locations[url] else self.found.warnings).append(
-                f"Spark cannot {step} {url}: {self._quote(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, and check "
+                f"Spark cannot {step} {url}: {self._masked_output_tail(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, and check "
                 "spark_s3_endpoint, spark_s3_region, and the permissions of spark_s3_access_key or of the instance role. If a private CA "
                 "issued the server's certificate, add that CA to Java's trust store on all hosts."
             )
         return self.found
 
-    def _report_conditional_write(self, url: str, cause: str) -> None:
+    def _report_conditional_write_error(self, url: str, cause: str) -> None:
         message = (
-            f"Spark cannot {CONDITIONAL_STEP} {url}: {self._quote(cause)}. Delta Lake and the checkpoints of streams need conditional "
+            f"Spark cannot {CONDITIONAL_STEP} {url}: {self._masked_output_tail(cause)}. Delta Lake and the checkpoints of streams need conditional "
             "writes, so that only one driver commits a version. Upgrade the S3 server to a release that supports If-None-Match. "
             f"{CONDITIONAL_WRITES_OPT_OUT}"
         )
@@ -242,28 +246,28 @@ class Verification:
         elif self.request.s3_conditional_writes == "optional":
             self.found.warnings.append(message)
 
-    def _check_user(self, user: Account, spark: Account, service: Session) -> None:
-        environment = self._environment(user, rules.pam_variables(text_or_empty(Path(PAM_ENVIRONMENT))), login=True)
+    def _check_user_login_shell(self, user: Account, spark: Account, service: Session) -> None:
+        environment = self._load_spark_environment(user, rules.parse_etc_environment(read_text_or_empty(Path(PAM_ENVIRONMENT))), login=True)
         if environment is None:
             return
-        directory, hidden = _resolve(environment.get("SPARK_CONF_DIR", "")), False
-        directory = directory if rules.is_within(directory, service.conf_dir) else service.conf_dir
+        directory, hidden = _resolve_if_absolute(environment.get("SPARK_CONF_DIR", "")), False
+        directory = directory if rules.is_within_directory(directory, service.conf_dir) else service.conf_dir
         for path in (Path(directory, name) for name in CONFIGURATION):
-            if (directory != service.conf_dir and not path.exists()) or not self._execute(user, ["head", "-c0", str(path)], {})[1]:
+            if (directory != service.conf_dir and not path.exists()) or not self._run_as_user(user, ["head", "-c0", str(path)], {})[1]:
                 continue
-            if user != spark and path.exists() and rules.is_protected(path.stat().st_mode, path.stat().st_gid, spark.gid):
+            if user != spark and path.exists() and rules.is_restricted_to_spark_group(path.stat().st_mode, path.stat().st_gid, spark.gid):
                 hidden |= path.name == "spark-env.sh"
             else:
                 self.found.problems.append(f"The user {user.name} cannot read {path}. Check the permissions with: namei -l {path}")
                 return
         # `hidden` means that this user cannot read spark-env.sh and so does not get the configured Python. Skip the PySpark test then.
-        login = self._session(user, environment, "" if hidden else IMPORT_PYSPARK)
-        found = rules.evaluate(user.name, login, service, self.request.java_versions)
+        login = self._probe_spark_java_and_python(user, environment, "" if hidden else IMPORT_PYSPARK)
+        found = rules.compare_login_with_services(user.name, login, service, self.request.java_versions)
         self.found.problems += found.problems
         self.found.warnings += found.warnings
 
-    def _environment(self, user: Account, variables: Mapping[str, str], login: bool) -> dict[str, str] | None:
-        output, error = self._execute(user, ["bash", "-lc" if login else "-c", ENVIRONMENT], variables)
+    def _load_spark_environment(self, user: Account, variables: Mapping[str, str], login: bool) -> dict[str, str] | None:
+        output, error = self._run_as_user(user, ["bash", "-lc" if login else "-c", ENVIRONMENT], variables)
         if MARKER not in output:
             shell = "A login shell" if login else "A shell"
             self.found.problems.append(
@@ -273,16 +277,16 @@ class Verification:
             return None
         return dict(entry.partition("=")[::2] for entry in output.partition(MARKER)[2].split("\0") if entry)
 
-    def _session(self, user: Account, environment: Mapping[str, str], python_code: str) -> Session:
+    def _probe_spark_java_and_python(self, user: Account, environment: Mapping[str, str], python_code: str) -> Session:
         """Return the Java, Python and Spark paths and versions that a user gets in this environment.
 
         This runs `java -version`, and runs ``python_code`` with the Python that a PySpark driver would use.
         """
-        home = _resolve(environment.get("SPARK_HOME", ""))
+        home = _resolve_if_absolute(environment.get("SPARK_HOME", ""))
         java = f"{environment['JAVA_HOME']}/bin/java" if environment.get("JAVA_HOME") else "java"
-        java_output, java_error = self._execute(user, ["bash", "-c", 'exec "$0" -version 2>&1', java], environment)
+        java_output, java_error = self._run_as_user(user, ["bash", "-c", 'exec "$0" -version 2>&1', java], environment)
         python = self.defaults.get("spark.pyspark.python") or environment.get("PYSPARK_PYTHON") or "python3"
-        search_path = ":".join(filter(None, (_libraries(home), environment.get("PYTHONPATH"))))
+        search_path = ":".join(filter(None, (_spark_python_path(home), environment.get("PYTHONPATH"))))
         # Skip a Python that cannot be tested here: a relative path into an application's archive, or a path with a ${...} reference.
         if ("/" in python and not python.startswith("/")) or "${" in python:
             python_code = ""
@@ -291,15 +295,15 @@ class Verification:
             python_code = PYTHON_VERSION if (python, search_path) in self._imported else python_code
             self._imported.add((python, search_path))
         variables = {**environment, "PYTHONPATH": search_path, "PYTHONDONTWRITEBYTECODE": "1"}
-        output, python_error = self._execute(user, [python, "-c", python_code], variables) if python_code else ("", "")
+        output, python_error = self._run_as_user(user, [python, "-c", python_code], variables) if python_code else ("", "")
         version, _, pyspark = output.partition(MARKER)[2].strip().partition("\n")
         return Session(
-            submit=_resolve(environment.get("SPARK_HA_SUBMIT", "")),
+            submit=_resolve_if_absolute(environment.get("SPARK_HA_SUBMIT", "")),
             spark_home=home,
-            conf_dir=_resolve(environment.get("SPARK_CONF_DIR") or f"{home}/conf"),
-            java=_resolve(java),
-            java_major=rules.java_major(java_output),
-            java_error=java_error and (self._quote(java_output) or java_error),
+            conf_dir=_resolve_if_absolute(environment.get("SPARK_CONF_DIR") or f"{home}/conf"),
+            java=_resolve_if_absolute(java),
+            java_major=rules.parse_java_major_version(java_output),
+            java_error=java_error and (self._masked_output_tail(java_output) or java_error),
             python=python,
             python_version=version,
             python_error=python_error,
@@ -310,14 +314,14 @@ class Verification:
         """Return whether the warehouse is shared and open to spark_user. Without a worker or a Connect server, a failure is a warning."""
         request = self.request
         has_service = bool(request.worker_unit or request.connect_unit)
-        problem = self._missing_mount(spark) or self._wrong_ownership(spark, must_write=has_service)
+        problem = self._describe_unshared_warehouse(spark) or self._describe_wrong_warehouse_owner(spark, must_write=has_service)
         if not problem:
             return True
         self.complete = False
         (self.found.problems if has_service else self.found.warnings).append(problem)
         return False
 
-    def _missing_mount(self, spark: Account) -> str:
+    def _describe_unshared_warehouse(self, spark: Account) -> str:
         """Return a message if the warehouse lacks another host's marker, or an empty string."""
         warehouse = self.request.warehouse
         peer = self.request.warehouse_peer
@@ -325,9 +329,9 @@ class Verification:
             return ""
         marker = f"{warehouse}/.spark-ha-shared-{peer}"
         # Root cannot search for the marker, because NFS may map root to an unprivileged user.
-        _, info = _nearest_visible(warehouse)
+        _, info = _stat_nearest_accessible_path(warehouse)
         owner = Account(str(info.st_uid), info.st_uid, info.st_gid, (), "/")
-        if any(not self._execute(user, ["test", "-e", marker], {})[1] for user in (spark, owner)):
+        if any(not self._run_as_user(user, ["test", "-e", marker], {})[1] for user in (spark, owner)):
             return ""
         return (
             f"{warehouse} (spark_warehouse_dir) is not shared with {peer}: {spark.name} cannot find {marker}. Tables that this "
@@ -335,28 +339,28 @@ class Verification:
             "site.yml for both hosts."
         )
 
-    def _wrong_ownership(self, spark: Account, must_write: bool) -> str:
+    def _describe_wrong_warehouse_owner(self, spark: Account, must_write: bool) -> str:
         """Return a message if the owner and the mode of the warehouse or of a parent exclude spark_user, or an empty string."""
         warehouse = self.request.warehouse
         script = 'cd "$1" || exit' + (WRITE if must_write else "")
-        _, error = self._execute(spark, ["bash", "-c", script, "bash", warehouse], {})
+        _, error = self._run_as_user(spark, ["bash", "-c", script, "bash", warehouse], {})
         if not error.endswith("Permission denied"):
             return ""
-        closed_parents = [parent for parent in Path(warehouse).parents if self._execute(spark, ["test", "-x", str(parent)], {})[1]]
-        directory, info = _nearest_visible(closed_parents[-1] if closed_parents else warehouse)
+        closed_parents = [parent for parent in Path(warehouse).parents if self._run_as_user(spark, ["test", "-x", str(parent)], {})[1]]
+        directory, info = _stat_nearest_accessible_path(closed_parents[-1] if closed_parents else warehouse)
         return (
             f"{warehouse} (spark_warehouse_dir) has the wrong ownership: {directory} has the uid {info.st_uid}, the gid {info.st_gid} and "
             f"the mode {stat.S_IMODE(info.st_mode):04o}, but {spark.name} has the uid {spark.uid} and the gid {spark.gid} on this host. "
             f"If {spark.name} has these ids on all hosts, correct the owner with chown. Otherwise, {REPAIR}"
         )
 
-    def _check_tables(self, spark: Account) -> bool:
+    def _check_user_can_create_tables(self, spark: Account) -> bool:
         """Return whether a separate user's jobs can create tables. A warehouse that is older than the users does not allow that."""
         request = self.request
-        user = None if request.job_user in ("", spark.name) else account(request.job_user)
+        user = None if request.job_user in ("", spark.name) else find_account(request.job_user)
         if user is None or not (request.worker_unit or request.connect_unit):
             return True
-        if error := self._execute(user, ["bash", "-c", WRITE, "bash", request.warehouse], {})[1]:
+        if error := self._run_as_user(user, ["bash", "-c", WRITE, "bash", request.warehouse], {})[1]:
             self.found.problems.append(
                 f"{user.name} cannot create tables in {request.warehouse} (spark_warehouse_dir): {error.rpartition(': ')[2]}. Give each "
                 "existing table to its user with chown -R, and make it private with chmod o-rwx. Then run: "
@@ -364,26 +368,26 @@ class Verification:
             )
         return not error
 
-    def _check_directories(self, user: Account, service: str, unit: str, directories: Sequence[str]) -> None:
+    def _check_directories_writable(self, user: Account, service: str, unit: str, directories: Sequence[str]) -> None:
         """Test that a service can write to each directory.
 
         The service's systemd sandbox has its own mounts. The test file is written through /proc/PID/root, which shows those mounts.
         """
-        root = f"/proc/{main_pid(unit)}/root"
-        if self._execute(user, ["test", "-d", f"{root}/"], {})[1]:
+        root = f"/proc/{unit_main_pid(unit)}/root"
+        if self._run_as_user(user, ["test", "-d", f"{root}/"], {})[1]:
             self.found.warnings.append(
                 f"The directories were checked outside the sandbox of {unit}, because its process is not accessible."
             )
             self.complete, root = False, ""
         for directory in directories:
             # Resolve the path first. Below /proc/PID/root, an absolute symlink would lead back to the host's root, outside the sandbox.
-            if error := self._execute(user, ["bash", "-c", WRITE, "bash", root + _resolve(directory)], {})[1]:
+            if error := self._run_as_user(user, ["bash", "-c", WRITE, "bash", root + _resolve_if_absolute(directory)], {})[1]:
                 self.found.problems.append(
                     f"The {service} cannot write to {directory}: {error.rpartition(': ')[2]}. Check the directory's permissions, mount "
                     f"and free space, and the sandbox settings in: systemctl cat {unit}"
                 )
 
-    def _execute(self, user: Account, command: Sequence[str], variables: Mapping[str, str]) -> tuple[str, str]:
+    def _run_as_user(self, user: Account, command: Sequence[str], variables: Mapping[str, str]) -> tuple[str, str]:
         """Run a command as a user, and return its output and its masked error. The error is empty if the command succeeded."""
         environment = {"PATH": PATH, "HOME": user.home, "USER": user.name, "LOGNAME": user.name, "SHELL": "/bin/bash", **variables}
         # Capture the output in files. A login profile may start a background process, which would keep a pipe open indefinitely.
@@ -410,13 +414,15 @@ class Verification:
                 return "", f"no response within {TIMEOUT_S} s"
             output.seek(0)
             errors.seek(0)
-            return os.fsdecode(output.read()), (self._quote(errors.read().decode(errors="replace")) or f"exit code {code}") if code else ""
+            return os.fsdecode(output.read()), (
+                self._masked_output_tail(errors.read().decode(errors="replace")) or f"exit code {code}"
+            ) if code else ""
 
-    def _quote(self, text: str) -> str:
-        return " ".join(excerpt(text.strip().splitlines()[-2:], known_secrets([self.request.conf_dir]))).rstrip(".")
+    def _masked_output_tail(self, text: str) -> str:
+        return " ".join(build_log_excerpt(text.strip().splitlines()[-2:], read_configured_secrets([self.request.conf_dir]))).rstrip(".")
 
 
-def main_pid(unit: str) -> int:
+def unit_main_pid(unit: str) -> int:
     """Return the main process of a unit, or 0."""
     try:
         done = subprocess.run(["systemctl", "show", "--value", "-p", "MainPID", unit], capture_output=True, timeout=TIMEOUT_S, check=False)
@@ -425,32 +431,32 @@ def main_pid(unit: str) -> int:
         return 0
 
 
-def _nearest_visible(path: Path | str) -> tuple[Path, os.stat_result]:
+def _stat_nearest_accessible_path(path: Path | str) -> tuple[Path, os.stat_result]:
     """Return a path, or else its nearest parent that exists and is accessible, with its status."""
     try:
         return Path(path), Path(path).stat()
     except OSError:
-        return _nearest_visible(Path(path).parent)
+        return _stat_nearest_accessible_path(Path(path).parent)
 
 
-def _private_parent(paths: Sequence[str]) -> str:
+def _find_private_parent_dir(paths: Sequence[str]) -> str:
     """Return a user's private directory, such as a home directory, that contains one of the paths."""
 
-    def parents() -> Iterator[Path]:
+    def parent_directories() -> Iterator[Path]:
         for path in paths:
             if path.startswith("/"):
                 yield from reversed(Path(path).resolve().parents)
 
-    for parent in parents():
+    for parent in parent_directories():
         with contextlib.suppress(OSError):
             if (info := parent.stat()).st_uid != 0 and not info.st_mode & stat.S_IXOTH:
                 return str(parent)
     return ""
 
 
-def _libraries(home: str) -> str:
+def _spark_python_path(home: str) -> str:
     return ":".join([f"{home}/python", *map(str, Path(home, "python/lib").glob("py4j-*.zip"))])
 
 
-def _resolve(path: str) -> str:
+def _resolve_if_absolute(path: str) -> str:
     return os.path.realpath(path) if path.startswith("/") else path

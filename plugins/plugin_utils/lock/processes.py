@@ -30,7 +30,7 @@ class Process(NamedTuple):
     zombie: bool
 
 
-def clock() -> float:
+def boot_clock_s() -> float:
     """Return a time in seconds that also advances while the controller is suspended."""
     return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
@@ -44,7 +44,7 @@ def controller_id() -> str:
     return hashlib.sha256((socket.gethostname() + table).encode()).hexdigest()[:16]
 
 
-def inspect(pid: int) -> Process | None:
+def read_process_info(pid: int) -> Process | None:
     """Return a process, or None if it does not exist or is hidden from this user."""
     try:
         if HAS_PROC:
@@ -57,9 +57,9 @@ def inspect(pid: int) -> Process | None:
         return None
 
 
-def is_running(holder: Holder) -> bool:
+def is_holder_running(holder: Holder) -> bool:
     """Return whether the ansible-playbook process of a lock holder on this controller is still running."""
-    if process := inspect(holder.pid):
+    if process := read_process_info(holder.pid):
         return process.started == holder.pid_started and not process.zombie
     try:
         os.kill(holder.pid, 0)
@@ -70,22 +70,22 @@ def is_running(holder: Holder) -> bool:
     return True
 
 
-def relation(run: Holder, other: Holder) -> Relation:
+def classify_lock_holder(run: Holder, other: Holder) -> Relation:
     """Return whether the playbook process of the lock holder `other` has exited, is an ancestor of `run`, or is unrelated.
 
     A holder on another controller is always unrelated.
     """
     if other.controller_id != run.controller_id:
         return Relation.UNRELATED
-    if not is_running(other):
+    if not is_holder_running(other):
         return Relation.ENDED
     pid = run.pid
     while pid and pid != other.pid:
-        pid = process.parent if (process := inspect(pid)) else 0
+        pid = process.parent if (process := read_process_info(pid)) else 0
     return Relation.ANCESTOR if pid else Relation.UNRELATED
 
 
-def fork(function: Callable[[int], object]) -> tuple[int, int]:
+def fork_with_pipe(function: Callable[[int], object]) -> tuple[int, int]:
     """Call `function` in a child process that runs in a new session (setsid).
 
     A pipe connects the two processes. `function` receives the write end. The caller gets the child's pid and the read end.
@@ -118,7 +118,7 @@ def drop_inherited_files() -> None:
     os.close(null)
 
 
-def in_parallel(calls: Mapping[str, Callable[[], str]], timeout_s: float, cancelled: Callable[[], bool]) -> Iterator[tuple[str, str]]:
+def run_in_parallel(calls: Mapping[str, Callable[[], str]], timeout_s: float, cancelled: Callable[[], bool]) -> Iterator[tuple[str, str]]:
     """Run each call in its own process, and yield its name with its result or error message as soon as it finishes.
 
     A call can hang on its connection to a frozen host. A process can then be killed, whereas a thread cannot.
@@ -127,7 +127,7 @@ def in_parallel(calls: Mapping[str, Callable[[], str]], timeout_s: float, cancel
     deadline = time.monotonic() + timeout_s
     try:
         for name, call in calls.items():
-            pid, reader = fork(lambda writer, call=call: _send_result(call, writer))  # type: ignore[misc]
+            pid, reader = fork_with_pipe(lambda writer, call=call: _call_and_send_result(call, writer))  # type: ignore[misc]
             running[reader] = (name, pid, bytearray())
         while running and time.monotonic() < deadline and not cancelled():
             for reader in select.select(list(running), [], [], POLL_S)[0]:
@@ -151,7 +151,7 @@ def in_parallel(calls: Mapping[str, Callable[[], str]], timeout_s: float, cancel
             os.waitpid(pid, 0)
 
 
-def _send_result(call: Callable[[], str], writer: int) -> None:
+def _call_and_send_result(call: Callable[[], str], writer: int) -> None:
     try:
         result = call()
     except Exception as error:

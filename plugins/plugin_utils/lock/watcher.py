@@ -38,7 +38,7 @@ class LockHost:
     execute: Callable[[str], str]
 
 
-def confirm_lock() -> bool:
+def confirm_lock_is_held() -> bool:
     """Return True if this playbook run holds the cluster lock, and False if it never acquired the lock. Fail if the lock may be lost.
 
     Action plugins call this immediately before they restart a service. It only reads the local status file of the watcher, the background
@@ -50,8 +50,8 @@ def confirm_lock() -> bool:
         status = json.loads(_status_file().read_text())
         if status["lost"]:
             raise AnsibleActionFail(status["lost"])
-        age_s = processes.clock() - status["confirmed"]
-        if rules.is_fresh(age_s, status["expiry_s"]):
+        age_s = processes.boot_clock_s() - status["confirmed"]
+        if rules.is_recently_renewed(age_s, status["expiry_s"]):
             return True
         if time.monotonic() > deadline:
             raise AnsibleActionFail(
@@ -62,9 +62,9 @@ def confirm_lock() -> bool:
     return False
 
 
-def start(holder: Holder, hosts: Mapping[str, LockHost], wait_s: int, force: bool) -> dict[str, Any]:
+def start_watcher(holder: Holder, hosts: Mapping[str, LockHost], wait_s: int, force: bool) -> dict[str, Any]:
     """Start the watcher, and return the task's result once the watcher has acquired the lock or has failed to."""
-    _pid, reader = processes.fork(lambda writer: Watcher(holder, hosts).run(writer, wait_s, force))
+    _pid, reader = processes.fork_with_pipe(lambda writer: Watcher(holder, hosts).run(writer, wait_s, force))
     with os.fdopen(reader) as pipe:
         line = pipe.readline()
     if not line:
@@ -84,7 +84,7 @@ class Watcher:
         self._hosts = hosts
         self._releasing = False
         paths = {name: host.path for name, host in hosts.items()}
-        self._client = LockClient(holder, paths, self._transport, partial(processes.relation, holder))
+        self._client = LockClient(holder, paths, self._run_commands_on_hosts, partial(processes.classify_lock_holder, holder))
 
     def run(self, writer: int, wait_s: int, force: bool) -> None:
         """Write the task's result to the pipe, then hold the lock until the playbook ends."""
@@ -94,34 +94,38 @@ class Watcher:
             # queue can block, and the lock would not be released. Turn off verbose messages to avoid this.
             display.verbosity = 0
             try:
-                result = self._acquire(wait_s, force)
+                result = self._acquire_lock(wait_s, force)
             except Exception as error:
                 result = {"failed": True, "msg": f"Could not acquire the cluster lock: {error!r}"}
             os.write(writer, json.dumps(result).encode() + b"\n")
-            while not result.get("failed") and self._client.held and self._sleep(rules.renewal_interval_s(self._holder.expiry_s)):
+            while (
+                not result.get("failed")
+                and self._client.held
+                and self._sleep_while_playbook_runs(rules.renewal_interval_s(self._holder.expiry_s))
+            ):
                 # A temporary failure on the controller, such as a failed fork, must not end the renewals.
                 with suppress(OSError):
-                    self._renew()
+                    self._renew_lock()
         except LockLostError as error:
             self._stop_playbook(f"This run has lost the cluster lock: {error}. Run the playbook again when the lock is free.")
         finally:
             self._releasing = True
             self._client.release()
 
-    def _acquire(self, wait_s: int, force: bool) -> dict[str, Any]:
+    def _acquire_lock(self, wait_s: int, force: bool) -> dict[str, Any]:
         deadline = time.monotonic() + wait_s
         announced = ""
         while isinstance(outcome := self._client.acquire(force), Blocked):
-            if time.monotonic() >= deadline or not self._sleep(0):
-                return {"failed": True, "msg": rules.rejection(outcome.holder, outcome.state, wait_s)}
+            if time.monotonic() >= deadline or not self._sleep_while_playbook_runs(0):
+                return {"failed": True, "msg": rules.lock_held_error(outcome.holder, outcome.state, wait_s)}
             if announced != outcome.holder.token:
                 announced = outcome.holder.token
                 display.display(
-                    f"Waiting up to {wait_s} s for the cluster lock, held by {rules.describe(outcome.holder, outcome.state.now)}"
+                    f"Waiting up to {wait_s} s for the cluster lock, held by {rules.describe_holder(outcome.holder, outcome.state.now)}"
                 )
             # Apply `force` to the first attempt only. A retry could otherwise take the lock from a third run that has just acquired it.
             force = False
-            self._sleep(RETRY_S)
+            self._sleep_while_playbook_runs(RETRY_S)
         if isinstance(outcome, Inherited):
             return {"inherited": True}
 
@@ -130,20 +134,20 @@ class Watcher:
         errors = "; ".join(f"{host}: {error}" for host, error in sorted(self._client.errors.items()))
         notes = [f"The cluster lock is stored only on {', '.join(sorted(self._client.held))} ({errors})"] if errors else []
         if outcome.broken:
-            notes.append(f"Broke the cluster lock of {rules.describe(outcome.broken, self._client.holder.since)}")
+            notes.append(f"Broke the cluster lock of {rules.describe_holder(outcome.broken, self._client.holder.since)}")
             # The lock was taken from another playbook run, which may still be active. That run stops only when it next tries to renew
             # the lock, so wait for one renewal interval before continuing.
-            self._sleep(rules.renewal_interval_s(outcome.broken.expiry_s) + RETRY_S)
-        self._write_status(processes.clock())
+            self._sleep_while_playbook_runs(rules.renewal_interval_s(outcome.broken.expiry_s) + RETRY_S)
+        self._write_status(processes.boot_clock_s())
         return {"hosts": sorted(self._client.held), "notes": notes}
 
-    def _renew(self) -> None:
-        began = processes.clock()
+    def _renew_lock(self) -> None:
+        began = processes.boot_clock_s()
         if self._client.renew():
             self._write_status(began)
 
     def _stop_playbook(self, message: str) -> None:
-        if not self._sleep(0):
+        if not self._sleep_while_playbook_runs(0):
             return
         with suppress(OSError):
             self._write_status(0, message)
@@ -151,21 +155,23 @@ class Watcher:
         # Wait 0.5 s for ansible-playbook to print the message, then send SIGINT so that it can stop its workers and clean up.
         # Send SIGKILL if it is still running 10 s later.
         for pause_s, number in ((0.5, signal.SIGINT), (10, signal.SIGKILL)):
-            if self._sleep(pause_s):
+            if self._sleep_while_playbook_runs(pause_s):
                 os.kill(self._holder.pid, number)
 
-    def _sleep(self, seconds: float) -> bool:
+    def _sleep_while_playbook_runs(self, seconds: float) -> bool:
         """Sleep for this time or until the playbook ends, and return whether the playbook still runs."""
-        deadline = processes.clock() + seconds
-        while processes.is_running(self._holder):
-            if processes.clock() >= deadline:
+        deadline = processes.boot_clock_s() + seconds
+        while processes.is_holder_running(self._holder):
+            if processes.boot_clock_s() >= deadline:
                 return True
             time.sleep(processes.POLL_S)
         return False
 
-    def _transport(self, commands: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    def _run_commands_on_hosts(self, commands: Mapping[str, str]) -> Iterator[tuple[str, str]]:
         calls = {host: partial(self._hosts[host].execute, command) for host, command in commands.items()}
-        return processes.in_parallel(calls, COMMAND_TIMEOUT_S, lambda: not self._releasing and not processes.is_running(self._holder))
+        return processes.run_in_parallel(
+            calls, COMMAND_TIMEOUT_S, lambda: not self._releasing and not processes.is_holder_running(self._holder)
+        )
 
     def _write_status(self, confirmed: float, lost: str = "") -> None:
         status = {"confirmed": confirmed, "expiry_s": self._holder.expiry_s, "lost": lost}

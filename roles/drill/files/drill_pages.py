@@ -38,28 +38,28 @@ class Log:
     def __init__(self, file: TextIO) -> None:
         self._file, self._lock = file, threading.Lock()
 
-    def write(self, entry: Mapping[str, Any]) -> None:
+    def write_record(self, entry: Mapping[str, Any]) -> None:
         """Append a line and flush it, because other processes follow the file."""
         line = json.dumps(entry, separators=(",", ":"))
         with self._lock:
             self._file.write(line + "\n")
             self._file.flush()
 
-    def begin(self) -> None:
+    def write_begin_record(self) -> None:
         """Write a record with both the monotonic time and the wall-clock time, so that readers can convert between them."""
-        self.write({"kind": "begin", "monotonic": now(), "wall": time.time(), "host": socket.gethostname()})
+        self.write_record({"kind": "begin", "monotonic": monotonic_now(), "wall": time.time(), "host": socket.gethostname()})
 
-    def end(self) -> None:
+    def write_end_record(self) -> None:
         """Write the record that marks the file as complete."""
-        self.write({"kind": "end", "monotonic": now(), "wall": time.time()})
+        self.write_record({"kind": "end", "monotonic": monotonic_now(), "wall": time.time()})
 
 
-def now() -> float:
+def monotonic_now() -> float:
     """Return CLOCK_MONOTONIC in seconds, rounded for the records."""
     return round(time.monotonic(), 4)
 
 
-def read_lines(path: str) -> list[dict[str, Any]]:
+def read_json_lines(path: str) -> list[dict[str, Any]]:
     """Return the JSON objects in a file, skipping invalid lines. Return an empty list if the file does not exist."""
     found = []
     try:
@@ -76,7 +76,7 @@ def read_lines(path: str) -> list[dict[str, Any]]:
     return found
 
 
-def named_endpoint(text: str) -> tuple[str, Endpoint]:
+def parse_named_endpoint(text: str) -> tuple[str, Endpoint]:
     """Return name and (host, port) of ``name=host:port``; raise ValueError."""
     name, _, endpoint = text.partition("=")
     host, _, port = endpoint.rpartition(":")
@@ -102,7 +102,7 @@ class Credentials:
     token: str = field(repr=False)
 
     @classmethod
-    def load(cls, ca_file: str | Path, token_file: str | Path) -> Credentials:
+    def load_credentials(cls, ca_file: str | Path, token_file: str | Path) -> Credentials:
         """Read the CA certificate and the token. Raises OSError or ValueError."""
         token = Path(token_file).read_text(encoding="ascii", errors="replace").strip()
         # http.client would quote an invalid header value in its error message, and the drill's report includes such messages.
@@ -111,7 +111,7 @@ class Credentials:
         return cls(tls_context(ca_file), token)
 
     @property
-    def headers(self) -> dict[str, str]:
+    def auth_headers(self) -> dict[str, str]:
         """The HTTP headers that authenticate a request."""
         return {"Authorization": f"Bearer {self.token}"}
 
@@ -126,13 +126,13 @@ class Page:
     workers: tuple[Mapping[str, Any], ...] = ()
     truncated: bool = False  # The master has more drivers than it listed.
 
-    def room(self) -> list[tuple[str, int, int]]:
+    def free_capacity_by_worker(self) -> list[tuple[str, int, int]]:
         """Return (id, free cores, free MiB) of the workers that are ALIVE, most cores first."""
         rows = [(str(row["id"]), int(row["coresfree"]), int(row["memoryfree"])) for row in self.workers if str(row.get("state")) == "ALIVE"]
         return sorted(rows, key=lambda row: (-row[1], row[0]))
 
 
-def _get(endpoint: Endpoint, path: str, timeout_s: float, credentials: Credentials | None) -> tuple[int, bytes]:
+def _http_get(endpoint: Endpoint, path: str, timeout_s: float, credentials: Credentials | None) -> tuple[int, bytes]:
     """Return the status and the body of a GET request."""
     connection = (
         http.client.HTTPSConnection(*endpoint, timeout=timeout_s, context=credentials.context)
@@ -140,17 +140,17 @@ def _get(endpoint: Endpoint, path: str, timeout_s: float, credentials: Credentia
         else http.client.HTTPConnection(*endpoint, timeout=timeout_s)
     )
     try:
-        connection.request("GET", path, headers={"Connection": "close", **(credentials.headers if credentials else {})})
+        connection.request("GET", path, headers={"Connection": "close", **(credentials.auth_headers if credentials else {})})
         response = connection.getresponse()
         return response.status, response.read(LIMIT_BYTES)
     finally:
         connection.close()
 
 
-def ask(endpoint: Endpoint, timeout_s: float = TIMEOUT_S, credentials: Credentials | None = None) -> Page:
+def fetch_master_status(endpoint: Endpoint, timeout_s: float = TIMEOUT_S, credentials: Credentials | None = None) -> Page:
     """Fetch a master's state, drivers and workers."""
     try:
-        status, raw = _get(endpoint, SUMMARY_PATH, timeout_s, credentials)
+        status, raw = _http_get(endpoint, SUMMARY_PATH, timeout_s, credentials)
         if status != http.client.OK:
             return Page(None, f"HTTP {status}")
         page = json.loads(raw)
@@ -161,7 +161,7 @@ def ask(endpoint: Endpoint, timeout_s: float = TIMEOUT_S, credentials: Credentia
         return Page(None, f"{type(error).__name__}: {error}"[:200])
 
 
-def with_drivers(endpoint: Endpoint, page: Page, ids: Iterable[str], credentials: Credentials | None = None) -> Page | None:
+def fetch_missing_drivers(endpoint: Endpoint, page: Page, ids: Iterable[str], credentials: Credentials | None = None) -> Page | None:
     """Return the leader's response (`page`), completed with the drivers in `ids`.
 
     The leader may have truncated its driver list. Any missing drivers are then fetched by ID. Return None if that request fails.
@@ -171,7 +171,7 @@ def with_drivers(endpoint: Endpoint, page: Page, ids: Iterable[str], credentials
     try:
         for start in range(0, len(missing), LOOKUP_IDS):
             query = ",".join(quote(driver, safe="") for driver in missing[start : start + LOOKUP_IDS])
-            found = json.loads(_get(endpoint, f"/json/lookup/drivers?ids={query}", TIMEOUT_S, credentials)[1])
+            found = json.loads(_http_get(endpoint, f"/json/lookup/drivers?ids={query}", TIMEOUT_S, credentials)[1])
             if found["status"] != "ALIVE":
                 return None
             drivers |= {str(row["id"]): row for row in found["drivers"]}
@@ -186,14 +186,14 @@ class Pages:
     def __init__(self, endpoints: Mapping[str, Endpoint], credentials: Credentials | None = None) -> None:
         self.endpoints, self.credentials = dict(endpoints), credentials
 
-    def each(self) -> dict[str, Page]:
+    def query_all_masters(self) -> dict[str, Page]:
         """Query all masters in parallel, and return their responses by name."""
         found: dict[str, Page] = {}
 
-        def one(name: str, endpoint: Endpoint) -> None:
-            found[name] = ask(endpoint, credentials=self.credentials)
+        def fetch_and_store_status(name: str, endpoint: Endpoint) -> None:
+            found[name] = fetch_master_status(endpoint, credentials=self.credentials)
 
-        threads = [threading.Thread(target=one, args=item, daemon=True) for item in self.endpoints.items()]
+        threads = [threading.Thread(target=fetch_and_store_status, args=item, daemon=True) for item in self.endpoints.items()]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -201,12 +201,12 @@ class Pages:
             thread.join(2 * TIMEOUT_S)
         return {name: found.get(name, Page(None, "incomplete response")) for name in self.endpoints}
 
-    def leader(self) -> tuple[str, Page] | None:
+    def find_leader(self) -> tuple[str, Page] | None:
         """Return the name and response of the first ALIVE master, or None."""
-        return next(((name, page) for name, page in self.each().items() if page.status == "ALIVE"), None)
+        return next(((name, page) for name, page in self.query_all_masters().items() if page.status == "ALIVE"), None)
 
 
-def said(pages: Mapping[str, Page]) -> str:
+def describe_master_statuses(pages: Mapping[str, Page]) -> str:
     """Describe each master's status or error in one line."""
     return "; ".join(f"{name}: {page.status or page.error}" for name, page in pages.items())
 
@@ -224,25 +224,29 @@ class Watch:
         self._missing: dict[str, float] = {}
         self._before: dict[str, str] = {}
 
-    def first(self, driver: str) -> str:
+    def original_driver_id(self, driver: str) -> str:
         """Return the original ID of a driver that may have been relaunched."""
         while driver in self._before:
             driver = self._before[driver]
         return driver
 
-    def look(self) -> list[tuple[str, str]]:
+    def poll_state_changes(self) -> list[tuple[str, str]]:
         """Poll the leader and return each change as (ID, state). Return an empty list if there is no leader."""
-        leader = self._pages.leader()
+        leader = self._pages.find_leader()
         if leader is None:
             return []
         name, page = leader
-        complete = with_drivers(self._pages.endpoints[name], page, self.left(), self._pages.credentials) if page.truncated else page
-        return [] if complete is None else self.take(complete, time.monotonic())
+        complete = (
+            fetch_missing_drivers(self._pages.endpoints[name], page, self.unfinished_drivers(), self._pages.credentials)
+            if page.truncated
+            else page
+        )
+        return [] if complete is None else self.apply_leader_response(complete, time.monotonic())
 
-    def take(self, page: Page, at: float) -> list[tuple[str, str]]:
+    def apply_leader_response(self, page: Page, at: float) -> list[tuple[str, str]]:
         """Apply a leader's response from the monotonic time `at`, and return the changes."""
         changes = []
-        for driver in self.left():
+        for driver in self.unfinished_drivers():
             row = page.drivers.get(driver)
             if row is not None:
                 self._missing.pop(driver, None)
@@ -257,10 +261,10 @@ class Watch:
                 self.states[driver] = state
                 changes.append((driver, state))
                 if state == RELAUNCHING and self._new_ids:
-                    self._adopt(driver, page)
+                    self._track_relaunched_driver(driver, page)
         return changes
 
-    def _adopt(self, before: str, page: Page) -> None:
+    def _track_relaunched_driver(self, before: str, page: Page) -> None:
         """Start tracking the new ID under which the Apache Master relaunched the driver `before`.
 
         The Master does not link the two IDs. Assume that the new driver is the newest active, untracked driver with the same main class.
@@ -275,24 +279,24 @@ class Watch:
             self.states[max(new)] = ""
             self._before[max(new)] = before
 
-    def left(self) -> list[str]:
+    def unfinished_drivers(self) -> list[str]:
         """Return the drivers that have not ended."""
         ended = FINAL | {NOT_LISTED} | ({RELAUNCHING} if self._new_ids else set())
         return [driver for driver, state in self.states.items() if state not in ended]
 
-    def until_ended(self, timeout_s: float, on_change: Callable[[str, str], None], every_s: float = 0.5) -> bool:
+    def wait_until_drivers_end(self, timeout_s: float, on_change: Callable[[str, str], None], every_s: float = 0.5) -> bool:
         """Poll until all drivers have ended, calling `on_change` for each change. Return false on a timeout."""
         end = time.monotonic() + timeout_s
         while True:
-            for driver, state in self.look():
+            for driver, state in self.poll_state_changes():
                 on_change(driver, state)
-            if not self.left():
+            if not self.unfinished_drivers():
                 return True
             if time.monotonic() > end:
                 return False
             time.sleep(every_s)
 
 
-def environment(**more: str) -> dict[str, str]:
+def environment_with_overrides(**more: str) -> dict[str, str]:
     """Return this process's environment plus the non-empty variables in `more`."""
     return {**os.environ, **{name: value for name, value in more.items() if value}}

@@ -13,8 +13,8 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from drill_drivers import Sparkd, add_cluster_options, completed, make_pages
-from drill_pages import Log, Page, Pages, now
+from drill_drivers import Sparkd, add_cluster_options, fill_default_options, make_status_client
+from drill_pages import Log, Page, Pages, monotonic_now
 
 #: The seconds between calls of `sparkd list drivers`. That command reports how often each driver was restarted; the JSON endpoint does not.
 LIST_S = 15.0
@@ -22,18 +22,18 @@ LIST_S = 15.0
 Known = dict[str, dict[str, Any]]
 
 
-def of_page(row: Mapping[str, Any]) -> dict[str, Any]:
+def driver_fields_from_status_row(row: Mapping[str, Any]) -> dict[str, Any]:
     """Return a driver's state and worker from a row of the master's JSON."""
     worker = str(row.get("worker") or "")
     return {"state": str(row.get("state")), "worker": "" if worker == "None" else worker}
 
 
-def of_list(row: Mapping[str, Any]) -> dict[str, Any]:
+def driver_fields_from_cli_row(row: Mapping[str, Any]) -> dict[str, Any]:
     """Return a driver's fields from a row of `sparkd list drivers`."""
-    return {**of_page(row), **{name: row[name] for name in ("supervise", "attempt", "runs") if name in row}}
+    return {**driver_fields_from_status_row(row), **{name: row[name] for name in ("supervise", "attempt", "runs") if name in row}}
 
 
-def news(master: str, rows: Mapping[str, Mapping[str, Any]], at: float, known: Known) -> Iterator[dict[str, Any]]:
+def track_driver_changes(master: str, rows: Mapping[str, Mapping[str, Any]], at: float, known: Known) -> Iterator[dict[str, Any]]:
     """Yield a record for each driver that has changed, and update `known`."""
     for driver, fields in rows.items():
         before = known.get(driver, {})
@@ -42,12 +42,14 @@ def news(master: str, rows: Mapping[str, Mapping[str, Any]], at: float, known: K
             yield {"kind": "driver", "at": at, "master": master, "id": driver, **known[driver]}
 
 
-def look(pages: Pages, known: Known) -> Iterator[dict[str, Any]]:
+def poll_driver_changes(pages: Pages, known: Known) -> Iterator[dict[str, Any]]:
     """Poll the leader and yield a record for each driver that has changed."""
-    found: tuple[str, Page] | None = pages.leader()
+    found: tuple[str, Page] | None = pages.find_leader()
     if found is not None:
         master, page = found
-        yield from news(master, {driver: of_page(row) for driver, row in page.drivers.items()}, now(), known)
+        yield from track_driver_changes(
+            master, {driver: driver_fields_from_status_row(row) for driver, row in page.drivers.items()}, monotonic_now(), known
+        )
 
 
 def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = None) -> None:
@@ -59,8 +61,8 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
     add_cluster_options(parser)
     options = parser.parse_args(arguments)
     try:
-        options = completed(options)
-        pages = make_pages(options)
+        options = fill_default_options(options)
+        pages = make_status_client(options)
     except (OSError, ValueError) as problem:
         parser.error(str(problem))
     if stop is None:
@@ -73,16 +75,21 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
     listed = time.monotonic()
     with open(options.out, "w", encoding="utf-8") as file:  # noqa: PTH123
         log = Log(file)
-        log.begin()
+        log.write_begin_record()
         while not stop.is_set() and time.monotonic() < end:
-            lines = list(look(pages, known))
+            lines = list(poll_driver_changes(pages, known))
             if sparkd is not None and time.monotonic() - listed >= LIST_S:
                 listed = time.monotonic()
-                lines += news("", {str(row.get("id")): of_list(row) for row in sparkd.listed()}, now(), known)
+                lines += track_driver_changes(
+                    "",
+                    {str(row.get("id")): driver_fields_from_cli_row(row) for row in sparkd.list_drivers_or_empty()},
+                    monotonic_now(),
+                    known,
+                )
             for line in lines:
-                log.write(line)
+                log.write_record(line)
             stop.wait(options.interval_s)
-        log.end()
+        log.write_end_record()
 
 
 if __name__ == "__main__":

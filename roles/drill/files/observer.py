@@ -26,7 +26,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from drill_pages import LIMIT_BYTES, SUMMARY_PATH, Credentials, Log, now, tls_context
+from drill_pages import LIMIT_BYTES, SUMMARY_PATH, Credentials, Log, monotonic_now, tls_context
 
 #: The socket timeout, and the deadline for the complete response, in seconds.
 TIMEOUT_S = 1.0
@@ -44,7 +44,7 @@ CODECS = ("idna", "punycode", "ascii", "utf-8-sig", "utf-16-be", "utf-16-le", "u
 Answer = dict[str, Any]
 
 
-def exchange(host: str, port: int, question: bytes, limit: int, context: ssl.SSLContext | None = None) -> bytes:
+def send_and_read_response(host: str, port: int, question: bytes, limit: int, context: ssl.SSLContext | None = None) -> bytes:
     """Send a request and read until the peer closes. Raise OSError, or ValueError if the response is too large or too slow."""
     end = time.monotonic() + WHOLE_S
     with (
@@ -68,10 +68,12 @@ def read_all(read: Callable[[int], bytes], limit: int, end: float) -> bytes:
     return b"".join(parts)
 
 
-def get(host: str, port: int, path: str) -> Any:
+def fetch_json(host: str, port: int, path: str) -> Any:
     """Fetch JSON with HTTP/1.0, so that the server closes the connection and does not use chunks. Raises OSError or ValueError."""
     named = f"[{host}]" if ":" in host else host
-    raw = exchange(host, port, f"GET {path} HTTP/1.0\r\nHost: {named}:{port}\r\nConnection: close\r\n\r\n".encode(), PAGE_BYTES)
+    raw = send_and_read_response(
+        host, port, f"GET {path} HTTP/1.0\r\nHost: {named}:{port}\r\nConnection: close\r\n\r\n".encode(), PAGE_BYTES
+    )
     head, parted, body = raw.partition(b"\r\n\r\n")
     status = head.split(None, 2)[1:2]
     if not parted or not head.startswith(b"HTTP/") or status != [b"200"]:
@@ -84,23 +86,23 @@ class TlsSession:
 
     def __init__(self, host: str, port: int, credentials: Credentials) -> None:
         self._connection = http.client.HTTPSConnection(host, port, timeout=TIMEOUT_S, context=credentials.context)
-        self._headers = credentials.headers
+        self._headers = credentials.auth_headers
 
-    def get(self, path: str) -> Any:
+    def fetch_json(self, path: str) -> Any:
         """Fetch JSON. Raises OSError or ValueError."""
         if self._connection.sock is not None:
             try:
-                return self._request(path)
+                return self._send_get_request(path)
             except (ConnectionError, ssl.SSLError):
                 # The master has closed the connection. Only a new connection shows whether the master is down.
                 pass
-        return self._request(path)
+        return self._send_get_request(path)
 
     def close(self) -> None:
         """Close the connection. The next request opens a new connection."""
         self._connection.close()
 
-    def _request(self, path: str) -> Any:
+    def _send_get_request(self, path: str) -> Any:
         end = time.monotonic() + WHOLE_S
         try:
             self._connection.request("GET", path, headers=self._headers)
@@ -117,10 +119,10 @@ class TlsSession:
         return json.loads(body)
 
 
-def ask_master(host: str, port: int, epochs: bool = False, session: TlsSession | None = None) -> Answer:
+def query_master(host: str, port: int, epochs: bool = False, session: TlsSession | None = None) -> Answer:
     """Return a master's state, or an error. If `epochs` is true, also read an ALIVE master's epoch from sparkd's /livez."""
     try:
-        page = session.get(SUMMARY_PATH) if session else get(host, port, SUMMARY_PATH)
+        page = session.fetch_json(SUMMARY_PATH) if session else fetch_json(host, port, SUMMARY_PATH)
         answer = {
             "status": str(page["status"]),
             "alive_workers": int(page["aliveworkers"]),
@@ -133,23 +135,23 @@ def ask_master(host: str, port: int, epochs: bool = False, session: TlsSession |
     except (OSError, ValueError, KeyError, TypeError) as error:
         return {"status": None, "error": f"{type(error).__name__}: {error}"[:200]}
     if epochs:
-        answer["epoch"] = ask_epoch(host, port, session) if answer["status"] == ALIVE else None
+        answer["epoch"] = query_leader_epoch(host, port, session) if answer["status"] == ALIVE else None
     return answer
 
 
-def ask_epoch(host: str, port: int, session: TlsSession | None = None) -> Any:
+def query_leader_epoch(host: str, port: int, session: TlsSession | None = None) -> Any:
     """Return the leader's epoch as reported by /livez, or None if the master is not ALIVE or does not respond."""
     try:
-        page = session.get("/livez") if session else get(host, port, "/livez")
+        page = session.fetch_json("/livez") if session else fetch_json(host, port, "/livez")
         return page["epoch"] if page["status"] == ALIVE else None
     except (OSError, ValueError, KeyError, TypeError):
         return None
 
 
-def ask_server(host: str, port: int, context: ssl.SSLContext | None = None) -> Answer:
+def query_zookeeper_server(host: str, port: int, context: ssl.SSLContext | None = None) -> Answer:
     """Return a ZooKeeper server's mode and last transaction ID. The mode is None if the server is not serving."""
     try:
-        text = exchange(host, port, b"srvr", WORD_BYTES, context).decode("utf-8", "replace")
+        text = send_and_read_response(host, port, b"srvr", WORD_BYTES, context).decode("utf-8", "replace")
     except (OSError, ValueError) as error:
         return {"mode": None, "zxid": None, "error": f"{type(error).__name__}: {error}"[:200]}
     fields = {name.strip(): value.strip() for name, parted, value in (line.partition(":") for line in text.splitlines()) if parted}
@@ -158,18 +160,18 @@ def ask_server(host: str, port: int, context: ssl.SSLContext | None = None) -> A
     return {"mode": fields["Mode"], "zxid": fields.get("Zxid")}
 
 
-def watch(kind: str, name: str, ask: Callable[[], Answer], interval_s: float, log: Log, stop: threading.Event) -> None:
+def poll_and_record_samples(kind: str, name: str, ask: Callable[[], Answer], interval_s: float, log: Log, stop: threading.Event) -> None:
     """Poll once per interval. If a response takes longer than the interval, the missed polls are skipped instead of made up."""
     tick = time.monotonic()
     while not stop.is_set():
         begin = time.monotonic()
         answer = ask()
-        log.write({"kind": kind, "name": name, "begin": round(begin, 4), "end": round(time.monotonic(), 4), **answer})
+        log.write_record({"kind": kind, "name": name, "begin": round(begin, 4), "end": round(time.monotonic(), 4), **answer})
         tick = max(tick + interval_s, time.monotonic())
         stop.wait(tick - time.monotonic())
 
 
-def waited_s() -> float | None:
+def read_cpu_wait_s() -> float | None:
     """Return the cumulative seconds in which at least one process waited for a CPU, or None if the kernel does not report it.
 
     The value is the "total" field, in microseconds, on the first line of /proc/pressure/cpu: https://docs.kernel.org/accounting/psi.html
@@ -181,13 +183,13 @@ def waited_s() -> float | None:
         return None
 
 
-def watch_cpus(log: Log, stop: threading.Event) -> None:
+def record_cpu_pressure(log: Log, stop: threading.Event) -> None:
     """Record the cumulative CPU wait time once per second."""
-    while (waited := waited_s()) is not None and not stop.wait(1.0):
-        log.write({"kind": "pressure", "at": now(), "waited_s": waited})
+    while (waited := read_cpu_wait_s()) is not None and not stop.wait(1.0):
+        log.write_record({"kind": "pressure", "at": monotonic_now(), "waited_s": waited})
 
 
-def target(text: str) -> tuple[str, str, int]:
+def parse_named_endpoint(text: str) -> tuple[str, str, int]:
     """Return name, host and port of ``name=host:port``; raise ValueError."""
     name, _, endpoint = text.partition("=")
     host, _, port = endpoint.rpartition(":")
@@ -210,8 +212,12 @@ def switch_user(name: str) -> None:
 def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = None) -> None:
     """Watch until SIGTERM, SIGINT or the end of --seconds."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--master", action="append", type=target, required=True, metavar="NAME=HOST:PORT", help="web UI; repeatable")
-    parser.add_argument("--server", action="append", type=target, default=[], metavar="NAME=HOST:PORT", help="ZooKeeper; repeatable")
+    parser.add_argument(
+        "--master", action="append", type=parse_named_endpoint, required=True, metavar="NAME=HOST:PORT", help="web UI; repeatable"
+    )
+    parser.add_argument(
+        "--server", action="append", type=parse_named_endpoint, default=[], metavar="NAME=HOST:PORT", help="ZooKeeper; repeatable"
+    )
     parser.add_argument("--epochs", action="store_true", help="also record the leader's epoch (sparkd only)")
     parser.add_argument("--out", required=True, help="output file for the JSON lines")
     parser.add_argument("--interval-ms", type=float, default=50.0)
@@ -222,7 +228,7 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
     options = parser.parse_args(arguments)
     web, zookeeper = options.web_access, options.zookeeper_access
     try:
-        credentials = Credentials.load(web / "web-ca.pem", web / "token") if web else None
+        credentials = Credentials.load_credentials(web / "web-ca.pem", web / "token") if web else None
         context = tls_context(zookeeper / "zookeeper-ca.pem", zookeeper / "zookeeper.pem") if zookeeper else None
     except (OSError, ValueError) as error:
         parser.error(f"cannot load the credentials in {' and '.join(str(path) for path in (web, zookeeper) if path)}: {error}")
@@ -236,22 +242,23 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
             signal.signal(number, lambda *_: stop.set())
     with open(options.out, "w", encoding="utf-8") as file:  # noqa: PTH123
         log = Log(file)
-        log.write({"kind": "start", "monotonic": time.monotonic(), "wall": time.time(), "host": socket.gethostname()})
+        log.write_record({"kind": "start", "monotonic": time.monotonic(), "wall": time.time(), "host": socket.gethostname()})
         watched = [
-            ("master", name, partial(ask_master, host, port, options.epochs, sessions.get(name))) for name, host, port in options.master
+            ("master", name, partial(query_master, host, port, options.epochs, sessions.get(name))) for name, host, port in options.master
         ]
-        watched += [("server", name, partial(ask_server, host, port, context)) for name, host, port in options.server]
+        watched += [("server", name, partial(query_zookeeper_server, host, port, context)) for name, host, port in options.server]
         threads = [
-            threading.Thread(target=watch, args=(kind, name, ask, intervals_s[kind], log, stop), daemon=True) for kind, name, ask in watched
+            threading.Thread(target=poll_and_record_samples, args=(kind, name, ask, intervals_s[kind], log, stop), daemon=True)
+            for kind, name, ask in watched
         ]
-        threads.append(threading.Thread(target=watch_cpus, args=(log, stop), daemon=True))
+        threads.append(threading.Thread(target=record_cpu_pressure, args=(log, stop), daemon=True))
         for thread in threads:
             thread.start()
         stop.wait(options.seconds)
         stop.set()
         for thread in threads:
             thread.join(2 * TIMEOUT_S)
-        log.write({"kind": "end", "monotonic": time.monotonic(), "wall": time.time()})
+        log.write_record({"kind": "end", "monotonic": time.monotonic(), "wall": time.time()})
     for session in sessions.values():
         session.close()
 

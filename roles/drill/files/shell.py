@@ -57,33 +57,33 @@ class Shell:
         os.close(theirs)
         self._seen = b""
 
-    def type(self, line: str) -> None:
+    def send_line(self, line: str) -> None:
         """Type a line and Enter."""
         os.write(self._terminal, line.encode() + b"\n")
 
-    def read(self, pattern: re.Pattern[bytes], timeout_s: float) -> re.Match[bytes]:
+    def read_until_match(self, pattern: re.Pattern[bytes], timeout_s: float) -> re.Match[bytes]:
         """Return the next match of `pattern` in the shell's output, and discard all output up to the match."""
         end = time.monotonic() + timeout_s
         while (found := pattern.search(self._seen)) is None:
             left = end - time.monotonic()
             if left <= 0 or not select.select([self._terminal], [], [], left)[0]:
-                raise ShellError(f"timed out after {round(timeout_s, 1):g} s, last output: {self._last()}")
+                raise ShellError(f"timed out after {round(timeout_s, 1):g} s, last output: {self._last_output_line()}")
             try:
                 more = os.read(self._terminal, 65536)
             except OSError:
                 more = b""  # Linux raises EIO when the other end of the terminal is closed.
             if not more:
-                raise ShellError(f"the shell exited with {self.process.wait()}, last output: {self._last()}")
+                raise ShellError(f"the shell exited with {self.process.wait()}, last output: {self._last_output_line()}")
             self._seen = (self._seen + more)[-KEPT_BYTES:]
         self._seen = self._seen[found.end() :]
         return found
 
-    def _last(self) -> str:
+    def _last_output_line(self) -> str:
         lines = self._seen.decode("utf-8", "replace").strip().splitlines()
         return lines[-1][-300:] if lines else "nothing"
 
 
-def write(file: TextIO, entry: dict[str, Any]) -> None:
+def write_json_line(file: TextIO, entry: dict[str, Any]) -> None:
     """Append a JSON line and flush it, because the drill follows the file."""
     file.write(json.dumps(entry) + "\n")
     file.flush()
@@ -93,7 +93,7 @@ def write(file: TextIO, entry: dict[str, Any]) -> None:
 ALIVE = 'sc.statusTracker.getExecutorInfos.map(e => e.host + ":" + e.port).toSet.toSeq.sorted.mkString(",")'
 
 
-def definition() -> str:
+def scala_drill_function_source() -> str:
     """Return Scala code that defines the function drill().
 
     drill() runs a job and prints the result, the session ID, the application ID and the executors. Each test command is then only a call
@@ -103,7 +103,7 @@ def definition() -> str:
     return f'def drill(number: Int) = println(s"<drill ${{number}} ${{session}} ${{{job}}} ${{sc.applicationId}} [" + {ALIVE} + "]>")'
 
 
-def program(task_ms: int) -> list[str]:
+def scala_word_count_source(task_ms: int) -> list[str]:
     """Return Scala code that prints the shell's session ID, starts a progress thread, and runs a word count.
 
     The word count has three stages, and each task takes `task_ms`.
@@ -127,41 +127,50 @@ def program(task_ms: int) -> list[str]:
     ]
 
 
-def right_count() -> str:
+def expected_word_count_output() -> str:
     """Compute the word count's expected output without Spark: the number of words with each frequency."""
     words = Counter((p * WORDS_PER_TASK + i) % WORDS for p in range(1, TASKS + 1) for i in range(1, WORDS_PER_TASK + 1))
     return ",".join(f"{number}:{many}" for number, many in sorted(Counter(words.values()).items()))
 
 
-def listed(text: bytes) -> list[str]:
+def parse_executor_list(text: bytes) -> list[str]:
     """Parse the executor list in a command's output."""
     return [name for name in text.decode().split(",") if name]
 
 
-def count(shell: Shell, task_ms: int, timeout_s: float, file: TextIO, ended: list[int]) -> None:
+def run_word_count(shell: Shell, task_ms: int, timeout_s: float, file: TextIO, ended: list[int]) -> None:
     """Run the word count, and record its progress and result. Raises ShellError."""
-    first, *others = program(task_ms)
-    shell.type(first)
-    session, app, executors = shell.read(COUNTING, timeout_s).groups()
-    write(
-        file, {"kind": "counting", "at": time.monotonic(), "session": session.decode(), "app": app.decode(), "executors": listed(executors)}
+    first, *others = scala_word_count_source(task_ms)
+    shell.send_line(first)
+    session, app, executors = shell.read_until_match(COUNTING, timeout_s).groups()
+    write_json_line(
+        file,
+        {
+            "kind": "counting",
+            "at": time.monotonic(),
+            "session": session.decode(),
+            "app": app.decode(),
+            "executors": parse_executor_list(executors),
+        },
     )
     begin = time.monotonic()
     for line in others:
-        shell.type(line)
+        shell.send_line(line)
     total, before = STAGES * TASKS, -1
     while not ended:
-        found = shell.read(COUNTED, begin + timeout_s - time.monotonic())
+        found = shell.read_until_match(COUNTED, begin + timeout_s - time.monotonic())
         if found[1] is None:
             break
         done = min(int(found[1]), total)
         if done != before:
-            write(file, {"kind": "progress", "at": time.monotonic(), "done": done, "total": total})
+            write_json_line(file, {"kind": "progress", "at": time.monotonic(), "done": done, "total": total})
         before = done
     else:
         raise ShellError("interrupted by a signal")
     session, app, executors, counted = found.groups()[1:]
-    error = None if counted.decode() == right_count() else f"{counted.decode()[:200]}, {right_count()} expected"
+    error = (
+        None if counted.decode() == expected_word_count_output() else f"{counted.decode()[:200]}, {expected_word_count_output()} expected"
+    )
     entry = {
         "kind": "wordcount",
         "begin": begin,
@@ -171,17 +180,17 @@ def count(shell: Shell, task_ms: int, timeout_s: float, file: TextIO, ended: lis
         "error": error,
         "total": total,
     }
-    write(file, {**entry, "session": session.decode(), "app": app.decode(), "executors": listed(executors)})
+    write_json_line(file, {**entry, "session": session.decode(), "app": app.decode(), "executors": parse_executor_list(executors)})
 
 
-def ask(shell: Shell, number: int, timeout_s: float) -> dict[str, Any]:
+def run_test_command(shell: Shell, number: int, timeout_s: float) -> dict[str, Any]:
     """Run one command in the shell and return its record."""
     begin = time.monotonic()
     entry: dict[str, Any] = {"kind": "answer", "number": number, "begin": begin, "wall": time.time()}
     try:
-        shell.type(f"drill({number})")
+        shell.send_line(f"drill({number})")
         # Skip late output from earlier commands that timed out.
-        while int((found := shell.read(ANSWER, begin + timeout_s - time.monotonic()))[1]) < number:
+        while int((found := shell.read_until_match(ANSWER, begin + timeout_s - time.monotonic()))[1]) < number:
             pass
     except (ShellError, OSError) as error:
         return {**entry, "end": time.monotonic(), "ok": False, "error": str(error)[:500]}
@@ -194,7 +203,7 @@ def ask(shell: Shell, number: int, timeout_s: float) -> dict[str, Any]:
         "error": error_text,
         "session": session,
         "app": app,
-        "executors": listed(found[5]),
+        "executors": parse_executor_list(found[5]),
     }
 
 
@@ -217,34 +226,36 @@ def main() -> None:
         signal.signal(number, lambda caught, _frame: ended.append(caught))
     with open(options.out, "w", encoding="utf-8") as file:  # noqa: PTH123
         begin = time.monotonic()
-        write(file, {"kind": "begin", "monotonic": begin, "wall": time.time(), "host": socket.gethostname()})
+        write_json_line(file, {"kind": "begin", "monotonic": begin, "wall": time.time(), "host": socket.gethostname()})
         shell = Shell(options.command, dict(os.environ), Path(options.log))
         try:
-            shell.read(PROMPT, options.start_timeout_s)
+            shell.read_until_match(PROMPT, options.start_timeout_s)
             # spark-shell shows its prompt when a master has accepted it.
-            write(file, {"kind": "prompt", "seconds": time.monotonic() - begin})
-            shell.type("val session = java.util.UUID.randomUUID.toString")
+            write_json_line(file, {"kind": "prompt", "seconds": time.monotonic() - begin})
+            shell.send_line("val session = java.util.UUID.randomUUID.toString")
             done, right, ready = 0, 0, False
             if options.program == "wordcount":
-                count(shell, round(1000 * options.seconds / (STAGES * TASKS)), options.seconds + options.answer_timeout_s, file, ended)
+                run_word_count(
+                    shell, round(1000 * options.seconds / (STAGES * TASKS)), options.seconds + options.answer_timeout_s, file, ended
+                )
                 ended.append(0)
             else:
-                shell.type(definition())
+                shell.send_line(scala_drill_function_source())
             while not ended and (options.answers == 0 or done < options.answers):
                 done += 1
-                result = ask(shell, done, options.answer_timeout_s)
-                write(file, result)
+                result = run_test_command(shell, done, options.answer_timeout_s)
+                write_json_line(file, result)
                 right += result["ok"]
                 if not ready and right >= options.ready_after:
                     ready = True
-                    write(file, {"kind": "ready", "monotonic": time.monotonic(), "wall": time.time()})
+                    write_json_line(file, {"kind": "ready", "monotonic": time.monotonic(), "wall": time.time()})
                 if shell.process.poll() is not None:
                     break
                 time.sleep(options.pause_s)
-            shell.type(":quit")
-            write(file, {"kind": "end", "monotonic": time.monotonic(), "code": shell.process.wait(30)})
+            shell.send_line(":quit")
+            write_json_line(file, {"kind": "end", "monotonic": time.monotonic(), "code": shell.process.wait(30)})
         except (ShellError, OSError, subprocess.TimeoutExpired) as error:
-            write(file, {"kind": "lost", "monotonic": time.monotonic(), "error": str(error)[:500]})
+            write_json_line(file, {"kind": "lost", "monotonic": time.monotonic(), "error": str(error)[:500]})
         finally:
             shell.process.terminate()
 

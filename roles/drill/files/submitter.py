@@ -16,8 +16,8 @@ import threading
 import time
 from collections.abc import Sequence
 
-from drill_drivers import Client, DriverRequest, add_cluster_options, completed, make_client
-from drill_pages import Log, Pages, Watch, named_endpoint, now
+from drill_drivers import Client, DriverRequest, add_cluster_options, fill_default_options, make_submission_client
+from drill_pages import Log, Pages, Watch, monotonic_now, parse_named_endpoint
 
 #: The maximum number of submissions that may be waiting for a response. This keeps requests from piling up while there is no leader.
 UNDER_WAY_MAX = 30
@@ -32,70 +32,70 @@ class Submitter:
     def __init__(self, options: argparse.Namespace, client: Client, log: Log) -> None:
         self._options, self._client, self._log = options, client, log
 
-    def submit(self, number: int) -> str | None:
+    def submit_and_record(self, number: int) -> str | None:
         """Submit one driver, record the outcome, and return the driver ID."""
         key = f"{self._options.key}-{number}"
-        begin = now()
+        begin = monotonic_now()
         every = self._options.supervise_every
         order = DriverRequest(key, self._options.work_s, supervise=every > 0 and number % every == 0)
         outcome = self._client.submit(order, self._options.patience_s)
-        entry = {"kind": "submission", "number": number, "key": key, "begin": begin, "end": now()}
-        self._log.write({**entry, "wall": time.time(), **outcome.entry()})
+        entry = {"kind": "submission", "number": number, "key": key, "begin": begin, "end": monotonic_now()}
+        self._log.write_record({**entry, "wall": time.time(), **outcome.to_record_fields()})
         return outcome.driver
 
-    def concurrently(self, stop: threading.Event) -> None:
+    def submit_concurrently(self, stop: threading.Event) -> None:
         """Start one submission per interval, without waiting for earlier submissions."""
         threads: list[threading.Thread] = []
         tick, done = time.monotonic(), 0
-        while not self._over(done, stop):
+        while not self._should_stop(done, stop):
             threads = [thread for thread in threads if thread.is_alive()]
             if len(threads) < UNDER_WAY_MAX:
                 done += 1
-                threads.append(threading.Thread(target=self.submit, args=(done,)))
+                threads.append(threading.Thread(target=self.submit_and_record, args=(done,)))
                 threads[-1].start()
-            tick = self._next(tick, done, stop)
+            tick = self._wait_for_next_interval(tick, done, stop)
         for thread in threads:
             thread.join()
 
-    def sequentially(self, pages: Pages, stop: threading.Event) -> None:
+    def submit_sequentially(self, pages: Pages, stop: threading.Event) -> None:
         """Start at most one submission per interval, each after the previous driver has ended."""
         tick, done = time.monotonic(), 0
-        while not self._over(done, stop):
+        while not self._should_stop(done, stop):
             done += 1
-            driver = self.submit(done)
+            driver = self.submit_and_record(done)
             if driver:
-                self.follow(pages, driver, f"{self._options.key}-{done}")
-            tick = self._next(tick, done, stop)
+                self.record_final_driver_state(pages, driver, f"{self._options.key}-{done}")
+            tick = self._wait_for_next_interval(tick, done, stop)
 
-    def follow(self, pages: Pages, driver: str, key: str) -> None:
+    def record_final_driver_state(self, pages: Pages, driver: str, key: str) -> None:
         """Wait for a driver to end, and record its final state."""
-        begin = now()
+        begin = monotonic_now()
         watch = Watch(pages, [driver], new_ids=False)
-        ended = watch.until_ended(FOLLOW_S, lambda *_: None)
-        entry = {"kind": "driver", "key": key, "driver": driver, "begin": begin, "end": now(), "state": watch.states[driver]}
-        self._log.write({**entry, "worker": watch.workers.get(driver, ""), "ended": ended})
+        ended = watch.wait_until_drivers_end(FOLLOW_S, lambda *_: None)
+        entry = {"kind": "driver", "key": key, "driver": driver, "begin": begin, "end": monotonic_now(), "state": watch.states[driver]}
+        self._log.write_record({**entry, "worker": watch.workers.get(driver, ""), "ended": ended})
 
-    def _over(self, done: int, stop: threading.Event) -> bool:
+    def _should_stop(self, done: int, stop: threading.Event) -> bool:
         return stop.is_set() or 0 < self._options.submissions <= done
 
-    def _next(self, tick: float, done: int, stop: threading.Event) -> float:
+    def _wait_for_next_interval(self, tick: float, done: int, stop: threading.Event) -> float:
         tick = max(tick + self._options.interval_s, time.monotonic())
-        if not self._over(done, stop):
+        if not self._should_stop(done, stop):
             stop.wait(tick - time.monotonic())
         return tick
 
 
-def run(options: argparse.Namespace, client: Client, out: str, stop: threading.Event) -> None:
+def submit_until_stopped(options: argparse.Namespace, client: Client, out: str, stop: threading.Event) -> None:
     """Submit drivers until stopped, and record them in the file `out`."""
     with open(out, "w", encoding="utf-8") as file:  # noqa: PTH123
         log = Log(file)
-        log.begin()
+        log.write_begin_record()
         submitter = Submitter(options, client, log)
         if options.daemons == "sparkd":
-            submitter.concurrently(stop)
+            submitter.submit_concurrently(stop)
         else:
-            submitter.sequentially(Pages(dict(named_endpoint(text) for text in options.page)), stop)
-        log.end()
+            submitter.submit_sequentially(Pages(dict(parse_named_endpoint(text) for text in options.page)), stop)
+        log.write_end_record()
 
 
 def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = None) -> None:
@@ -112,8 +112,8 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
     add_cluster_options(parser)
     options = parser.parse_args(arguments)
     try:
-        options = completed(options)
-        client = make_client(options)
+        options = fill_default_options(options)
+        client = make_submission_client(options)
     except (OSError, ValueError) as problem:
         parser.error(str(problem))
     options.interval_s = options.interval_s or INTERVAL_S[options.daemons]
@@ -124,10 +124,10 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
             signal.signal(number, lambda *_: stop.set())
         if options.new_out:
             signal.signal(signal.SIGUSR1, lambda *_: one_more.set())
-    run(options, client, options.out, stop)
+    submit_until_stopped(options, client, options.out, stop)
     if one_more.is_set():
         last = {"key": f"{options.key}-new", "submissions": 1, "supervise_every": 0}
-        run(argparse.Namespace(**{**vars(options), **last}), client, options.new_out, threading.Event())
+        submit_until_stopped(argparse.Namespace(**{**vars(options), **last}), client, options.new_out, threading.Event())
 
 
 if __name__ == "__main__":

@@ -17,8 +17,17 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from drill_drivers import Client, DriverRequest, Sparkd, add_cluster_options, completed, make_client, make_pages, require
-from drill_pages import FINAL, NOT_LISTED, RELAUNCHING, Log, Page, Watch, now, read_lines
+from drill_drivers import (
+    Client,
+    DriverRequest,
+    Sparkd,
+    add_cluster_options,
+    fill_default_options,
+    make_status_client,
+    make_submission_client,
+    require_options,
+)
+from drill_pages import FINAL, NOT_LISTED, RELAUNCHING, Log, Page, Watch, monotonic_now, read_json_lines
 
 #: How long a blocker runs, in seconds. A blocker is a driver that occupies a worker's cores, so that other drivers stay queued. It must
 #: outlast the drill, but must also end by itself if the Ansible controller dies. The value equals the default of drill_undo_after_s.
@@ -40,7 +49,7 @@ class Failure(Exception):  # noqa: N818 - The name matches the "failure" record.
     """A command failed. The message describes the observed state."""
 
 
-def mebibytes(text: str) -> float:
+def parse_size_mib(text: str) -> float:
     """Convert a size such as `64m` to MiB. Raises ValueError."""
     unit = text[-1:].lower()
     return float(text[:-1]) * MIB[unit] if unit in MIB else float(text)
@@ -51,138 +60,157 @@ class Work:
 
     def __init__(self, options: argparse.Namespace, log: Log, client: Client | None) -> None:
         self._options, self._log = options, log
-        self._pages = make_pages(options)
+        self._pages = make_status_client(options)
         self._client = client
         self._new_ids = options.daemons == "apache"
 
     # --- helpers ---------------------------------------------------------------------------------------------------
 
-    def submit(self, part: str, number: int, order: DriverRequest, patience_s: float) -> str | None:
+    def submit_and_record(self, part: str, number: int, order: DriverRequest, patience_s: float) -> str | None:
         """Submit a driver, record the outcome, and return the driver ID."""
         assert self._client is not None  # noqa: S101 for mypy
-        begin = now()
+        begin = monotonic_now()
         outcome = self._client.submit(order, patience_s)
-        entry = {"kind": "submission", "part": part, "number": number, "key": order.key, "begin": begin, "end": now(), "wall": time.time()}
-        self._log.write({**entry, "cores": order.cores, **outcome.entry()})
+        entry = {
+            "kind": "submission",
+            "part": part,
+            "number": number,
+            "key": order.key,
+            "begin": begin,
+            "end": monotonic_now(),
+            "wall": time.time(),
+        }
+        self._log.write_record({**entry, "cores": order.cores, **outcome.to_record_fields()})
         return outcome.driver
 
-    def submitted(self, *parts: str) -> dict[str, tuple[str, str]]:
+    def read_acknowledged_submissions(self, *parts: str) -> dict[str, tuple[str, str]]:
         """Return the submissions acknowledged so far, as a mapping from driver ID to (submission key, category).
 
         If `parts` names categories, such as "queued", return only the submissions in those categories.
         """
         found = {}
-        for entry in read_lines(self._options.out):
+        for entry in read_json_lines(self._options.out):
             mine = entry.get("kind") == "submission" and str(entry.get("key")).startswith(f"{self._options.key}-")
             if mine and entry.get("driver") and (not parts or entry.get("part") in parts):
                 found[str(entry["driver"])] = (str(entry["key"]), str(entry.get("part")))
         return found
 
-    def leader(self) -> Page:
+    def wait_for_leader_status(self) -> Page:
         """Return the leader's JSON response. Raise Failure if no leader appears in time."""
         end = time.monotonic() + self._options.timeout_s
-        while (found := self._pages.leader()) is None:
+        while (found := self._pages.find_leader()) is None:
             if time.monotonic() > end:
                 raise Failure("there is no leader")
             time.sleep(PAUSE_S)
         return found[1]
 
-    def note(self, known: Mapping[str, tuple[str, str]], driver: str, state: str, first: str = "") -> None:
+    def record_driver_state(self, known: Mapping[str, tuple[str, str]], driver: str, state: str, first: str = "") -> None:
         """Record a driver's state. If the driver was relaunched under a new ID, `first` is its original ID."""
         key, part = known.get(first or driver, (None, None))
-        self._log.write({"kind": "state", "part": part, "key": key, "driver": driver, "at": now(), "state": state})
+        self._log.write_record({"kind": "state", "part": part, "key": key, "driver": driver, "at": monotonic_now(), "state": state})
 
-    def until_state(self, drivers: Iterable[str], wanted: str) -> dict[str, str]:
+    def wait_for_driver_state(self, drivers: Iterable[str], wanted: str) -> dict[str, str]:
         """Poll until all drivers have reached or passed the wanted state, and return their states. Raises Failure."""
         watch = Watch(self._pages, drivers, self._new_ids)
         end = time.monotonic() + self._options.timeout_s
         while not all(state and (wanted == "SUBMITTED" or state != "SUBMITTED") for state in watch.states.values()):
             if time.monotonic() > end:
                 raise Failure(f"not {wanted}: {watch.states}")
-            watch.look()
+            watch.poll_state_changes()
             time.sleep(PAUSE_S / 2)
         return watch.states
 
-    def until_ended(self, known: dict[str, tuple[str, str]], drivers: Iterable[str]) -> None:
+    def wait_and_record_final_states(self, known: dict[str, tuple[str, str]], drivers: Iterable[str]) -> None:
         """Wait for the drivers to end and record their final states. Raise Failure on a timeout."""
-        begin = now()
+        begin = monotonic_now()
         watch = Watch(self._pages, drivers, self._new_ids)
-        watch.until_ended(self._options.timeout_s, lambda driver, state: self.note(known, driver, state, watch.first(driver)), PAUSE_S)
-        left = watch.left()
-        self._log.write({"kind": "ended", "begin": begin, "end": now(), "states": watch.states, "left": left})
+        watch.wait_until_drivers_end(
+            self._options.timeout_s,
+            lambda driver, state: self.record_driver_state(known, driver, state, watch.original_driver_id(driver)),
+            PAUSE_S,
+        )
+        left = watch.unfinished_drivers()
+        self._log.write_record({"kind": "ended", "begin": begin, "end": monotonic_now(), "states": watch.states, "left": left})
         if left:
             raise Failure(f"not ended after {self._options.timeout_s:g} s: { {driver: watch.states[driver] for driver in left} }")
 
     # --- commands --------------------------------------------------------------------------------------------------
 
-    def queue(self) -> None:
+    def fill_workers_and_queue_drivers(self) -> None:
         """Occupy all workers with long-running drivers (blockers), then submit drivers that must stay queued."""
-        cores = self._block()
+        cores = self._occupy_all_cores()
         drivers = []
         for number in range(1, self._options.drivers + 1):
             order = DriverRequest(f"{self._options.key}-queued-{number}", self._options.work_s, cores)
-            driver = self.submit("queued", number, order, self._options.timeout_s)
+            driver = self.submit_and_record("queued", number, order, self._options.timeout_s)
             if driver is None:
                 raise Failure(f"{order.key} was not acknowledged")
             drivers.append(driver)
-        states = self.until_state(drivers, "SUBMITTED")
-        self._log.write({"kind": "queued", "at": now(), "cores": cores, "drivers": drivers, "states": states})
+        states = self.wait_for_driver_state(drivers, "SUBMITTED")
+        self._log.write_record({"kind": "queued", "at": monotonic_now(), "cores": cores, "drivers": drivers, "states": states})
         if set(states.values()) != {"SUBMITTED"}:
             raise Failure(f"some drivers are not queued: {states}")
 
-    def _block(self) -> int:
+    def _occupy_all_cores(self) -> int:
         """Occupy all free cores with one long-running driver per worker, largest worker first.
 
         Return the number of cores of the first driver. Raises Failure.
         """
-        need, first = mebibytes(self._options.memory), 0
+        need, first = parse_size_mib(self._options.memory), 0
         for number in itertools.count(1):
-            room = [cores for _, cores, memory in self.leader().room() if cores and memory >= need]
+            room = [cores for _, cores, memory in self.wait_for_leader_status().free_capacity_by_worker() if cores and memory >= need]
             if not room:
                 break
             if number - 1 + len(room) > BLOCKERS_MAX:
                 so_far = f"{number - 1} are blocked" if first else "nothing was submitted"
                 raise Failure(f"{len(room)} workers have free capacity, at most {BLOCKERS_MAX} can be blocked; {so_far}")
             order = DriverRequest(f"{self._options.key}-blocker-{number}", BLOCK_S, room[0])
-            driver = self.submit("blocker", number, order, self._options.timeout_s)
+            driver = self.submit_and_record("blocker", number, order, self._options.timeout_s)
             if driver is None:
                 raise Failure(f"{order.key} was not acknowledged")
             first = first or room[0]
-            self.until_state([driver], "RUNNING")
+            self.wait_for_driver_state([driver], "RUNNING")
         if not first:
             raise Failure("no worker has cores and memory free: the queued drivers could never run")
         return first
 
-    def release(self) -> None:
+    def release_queued_drivers(self) -> None:
         """Kill the blocker (the driver that occupies a worker) on one worker, and wait while the queued drivers run there one by one.
 
         Then kill the blockers on the other workers.
         """
         assert self._client is not None  # noqa: S101 for mypy
-        known = self.submitted("blocker", "queued")
+        known = self.read_acknowledged_submissions("blocker", "queued")
         blockers = [driver for driver, (_, part) in known.items() if part == "blocker"]
         if not blockers:
             raise Failure(f"nothing is blocked under {self._options.key}")
-        self._kill(blockers[:1], known)
+        self._kill_blocker_drivers(blockers[:1], known)
         try:
-            self.until_ended(known, [driver for driver, (_, part) in known.items() if part == "queued"])
+            self.wait_and_record_final_states(known, [driver for driver, (_, part) in known.items() if part == "queued"])
         finally:
-            self._kill(blockers[1:], known)
-        self.until_ended(known, blockers)
+            self._kill_blocker_drivers(blockers[1:], known)
+        self.wait_and_record_final_states(known, blockers)
 
-    def _kill(self, drivers: Iterable[str], known: dict[str, tuple[str, str]]) -> None:
+    def _kill_blocker_drivers(self, drivers: Iterable[str], known: dict[str, tuple[str, str]]) -> None:
         assert self._client is not None  # noqa: S101 for mypy
         for driver in drivers:
-            begin = now()
+            begin = monotonic_now()
             problem = self._client.kill(driver)
-            self._log.write(
-                {"kind": "release", "key": known[driver][0], "driver": driver, "begin": begin, "end": now(), "error": problem or None}
+            self._log.write_record(
+                {
+                    "kind": "release",
+                    "key": known[driver][0],
+                    "driver": driver,
+                    "begin": begin,
+                    "end": monotonic_now(),
+                    "error": problem or None,
+                }
             )
 
-    def free(self) -> None:
+    def kill_remaining_drivers(self) -> None:
         """Kill all submitted drivers that may still be running, for example after an aborted drill. Raises Failure."""
         assert self._client is not None  # noqa: S101 for mypy
-        known, noted = self.submitted(), self._noted()
+        known, noted = self.read_acknowledged_submissions(), self._read_last_driver_states()
         over = FINAL | {NOT_LISTED} | ({RELAUNCHING} if self._new_ids else set())
         # Blockers are the drivers that occupy the workers' cores. Kill them last, so that no queued driver starts on the freed cores.
         # `noted` adds the drivers that were relaunched under a new ID.
@@ -190,41 +218,52 @@ class Work:
         left = [driver for driver in dict.fromkeys([*last_first, *noted]) if noted.get(driver) not in over]
         if not left:
             return
-        begin, watch, next_kill = now(), Watch(self._pages, left, self._new_ids), dict[str, float]()
+        begin, watch, next_kill = monotonic_now(), Watch(self._pages, left, self._new_ids), dict[str, float]()
         problems: dict[str, str] = {}
-        while watch.left() and now() < begin + self._options.timeout_s:
-            watch.look()
-            for driver in watch.left():
+        while watch.unfinished_drivers() and monotonic_now() < begin + self._options.timeout_s:
+            watch.poll_state_changes()
+            for driver in watch.unfinished_drivers():
                 # A driver that the leader does not list cannot be killed. After a kill request, give the driver time to exit before trying
                 # again.
-                if watch.states[driver] and now() >= next_kill.get(driver, 0.0):
+                if watch.states[driver] and monotonic_now() >= next_kill.get(driver, 0.0):
                     problems[driver] = self._client.kill(driver)
-                    next_kill[driver] = now() + (PAUSE_S if problems[driver] else AGAIN_S)
+                    next_kill[driver] = monotonic_now() + (PAUSE_S if problems[driver] else AGAIN_S)
             time.sleep(PAUSE_S)
-        self._log.write({"kind": "freed", "begin": begin, "end": now(), "states": watch.states, "left": watch.left(), "problems": problems})
-        if watch.left():
-            raise Failure(f"not ended after {self._options.timeout_s:g} s: { {driver: watch.states[driver] for driver in watch.left()} }")
+        self._log.write_record(
+            {
+                "kind": "freed",
+                "begin": begin,
+                "end": monotonic_now(),
+                "states": watch.states,
+                "left": watch.unfinished_drivers(),
+                "problems": problems,
+            }
+        )
+        if watch.unfinished_drivers():
+            raise Failure(
+                f"not ended after {self._options.timeout_s:g} s: { {driver: watch.states[driver] for driver in watch.unfinished_drivers()} }"
+            )
 
-    def _noted(self) -> dict[str, str]:
+    def _read_last_driver_states(self) -> dict[str, str]:
         """Return the last recorded state of each driver."""
         found: dict[str, str] = {}
-        for entry in read_lines(self._options.out):
+        for entry in read_json_lines(self._options.out):
             if entry.get("kind") in ("ended", "freed"):
                 found |= entry["states"]
             elif entry.get("kind") == "state":
                 found[str(entry["driver"])] = str(entry["state"])
         return found
 
-    def supervise(self) -> None:
+    def submit_supervised_driver(self) -> None:
         """Submit a supervised driver and wait until it runs."""
         order = DriverRequest(f"{self._options.key}-supervised-1", self._options.work_s, supervise=True, failures=self._options.failures)
-        driver = self.submit("supervised", 1, order, self._options.timeout_s)
+        driver = self.submit_and_record("supervised", 1, order, self._options.timeout_s)
         if driver is None:
             raise Failure(f"{order.key} was not acknowledged")
-        for one, state in self.until_state([driver], "RUNNING").items():
-            self.note({driver: (order.key, "supervised")}, one, state, driver)
+        for one, state in self.wait_for_driver_state([driver], "RUNNING").items():
+            self.record_driver_state({driver: (order.key, "supervised")}, one, state, driver)
 
-    def outage(self) -> None:
+    def submit_drivers_during_outage(self) -> None:
         """Submit drivers at a fixed interval whether or not there is a leader, then wait for the accepted drivers to end."""
         options = self._options
         interval_s = options.interval_s or INTERVAL_S[options.daemons]
@@ -236,52 +275,54 @@ class Work:
             if sum(thread.is_alive() for thread in threads) < UNDER_WAY_MAX:
                 number += 1
                 order = DriverRequest(f"{options.key}-outage-{number}", options.work_s)
-                threads.append(threading.Thread(target=self.submit, args=("outage", number, order, patience_s)))
+                threads.append(threading.Thread(target=self.submit_and_record, args=("outage", number, order, patience_s)))
                 threads[-1].start()
             tick = max(tick + interval_s, time.monotonic())
             time.sleep(max(0.0, min(tick, end) - time.monotonic()))
         for thread in threads:
             thread.join()
-        known = self.submitted("outage")
-        self.until_ended(known, known)
+        known = self.read_acknowledged_submissions("outage")
+        self.wait_and_record_final_states(known, known)
 
-    def listing(self) -> None:
+    def record_driver_list(self) -> None:
         """Record the leader's driver list."""
-        begin, end = now(), time.monotonic() + self._options.timeout_s
+        begin, end = monotonic_now(), time.monotonic() + self._options.timeout_s
         while True:
             try:
-                leader, rows = self._rows()
+                leader, rows = self._fetch_driver_list()
                 break
             except (OSError, ValueError) as problem:
                 if time.monotonic() > end:
                     raise Failure(f"no list of drivers: {problem}") from None
                 time.sleep(PAUSE_S)
-        self._log.write({"kind": "listing", "label": self._options.label, "begin": begin, "end": now(), "leader": leader, "drivers": rows})
+        self._log.write_record(
+            {"kind": "listing", "label": self._options.label, "begin": begin, "end": monotonic_now(), "leader": leader, "drivers": rows}
+        )
 
-    def _rows(self) -> tuple[str | None, list[dict[str, Any]]]:
+    def _fetch_driver_list(self) -> tuple[str | None, list[dict[str, Any]]]:
         if isinstance(self._client, Sparkd):
             leader = None
-            rows: Iterable[Any] = self._client.drivers()
+            rows: Iterable[Any] = self._client.list_drivers()
         else:
-            found = self._pages.leader()
+            found = self._pages.find_leader()
             if found is None:
                 raise ValueError("there is no leader")
             leader, rows = found[0], found[1].drivers.values()
         names = ("id", "state", "name", "mainclass", "worker", "cores", "attempt")
         return leader, [{name: row[name] for name in names if name in row} for row in rows]
 
-    def wait(self) -> None:
+    def wait_for_all_drivers(self) -> None:
         """Wait for all submitted drivers to end."""
-        known = self.submitted()
-        self.until_ended(known, known)
+        known = self.read_acknowledged_submissions()
+        self.wait_and_record_final_states(known, known)
 
 
-def halfway(options: argparse.Namespace) -> int:
+def wait_for_word_count_progress(options: argparse.Namespace) -> int:
     """Wait until shell.py has recorded enough progress of the word count, and return the exit code."""
     end = time.monotonic() + options.timeout_s
     problem = ""
     while not problem:
-        entries = read_lines(options.out)
+        entries = read_json_lines(options.out)
         progress = next((entry for entry in reversed(entries) if entry.get("kind") == "progress"), None)
         if any(entry.get("kind") in ("wordcount", "lost") for entry in entries):
             problem = "the word count has already ended"
@@ -295,7 +336,7 @@ def halfway(options: argparse.Namespace) -> int:
     return 1
 
 
-def parser() -> argparse.ArgumentParser:
+def build_argument_parser() -> argparse.ArgumentParser:
     """Build the argument parser."""
     common = argparse.ArgumentParser(add_help=False)
     common.add_argument("--out", required=True, help="file to which JSON lines are appended, usually work.jsonl")
@@ -335,39 +376,39 @@ def parser() -> argparse.ArgumentParser:
 
 #: The method that runs each subcommand.
 COMMANDS = {
-    "queue": Work.queue,
-    "release": Work.release,
-    "free": Work.free,
-    "supervise": Work.supervise,
-    "outage": Work.outage,
-    "listing": Work.listing,
-    "wait": Work.wait,
+    "queue": Work.fill_workers_and_queue_drivers,
+    "release": Work.release_queued_drivers,
+    "free": Work.kill_remaining_drivers,
+    "supervise": Work.submit_supervised_driver,
+    "outage": Work.submit_drivers_during_outage,
+    "listing": Work.record_driver_list,
+    "wait": Work.wait_for_all_drivers,
 }
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; return its exit code."""
-    options_of = parser()
+    options_of = build_argument_parser()
     options = options_of.parse_args(arguments)
     client: Client | None = None
     try:
-        completed(options)
+        fill_default_options(options)
         if options.command != "halfway":
-            require(options, "page")
-            client = make_client(options)
+            require_options(options, "page")
+            client = make_submission_client(options)
     except (OSError, ValueError) as problem:
         options_of.error(str(problem))
     if options.command == "halfway":
-        return halfway(options)
+        return wait_for_word_count_progress(options)
     new = not Path(options.out).exists()
     with open(options.out, "a", encoding="utf-8") as file:  # noqa: PTH123
         log = Log(file)
         if new:
-            log.begin()
+            log.write_begin_record()
         try:
             COMMANDS[options.command](Work(options, log, client))
         except Failure as problem:
-            log.write({"kind": "failure", "command": options.command, "at": now(), "error": str(problem)[:500]})
+            log.write_record({"kind": "failure", "command": options.command, "at": monotonic_now(), "error": str(problem)[:500]})
             print(f"{options.command}: {problem}", file=sys.stderr)
             return 1
     return 0

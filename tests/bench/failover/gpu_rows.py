@@ -28,9 +28,9 @@ class Passes:
         self.clock += 0.001
         now = Now(1_700_000_000_000 + int(self.clock * 1000), self.clock)
         begun_s = time.thread_time()
-        outcomes = [self.cluster.handle(event, now)]
+        outcomes = [self.cluster.handle_event(event, now)]
         while (due := self.cluster.next_deadline()) is not None and due <= self.clock:
-            outcomes.append(self.cluster.handle(events.Tick(), now))
+            outcomes.append(self.cluster.handle_event(events.Tick(), now))
         self.cpu_s += time.thread_time() - begun_s
         return outcomes
 
@@ -50,7 +50,7 @@ class Passes:
         if (placed, len(running)) != (APPLICATIONS * EXECUTORS, DRIVERS):
             raise RuntimeError(f"only {placed} executors and {len(running)} drivers were placed")
         for driver in running:
-            self.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.ref, "FINISHED", 1, 1024, exit_code=0)))
+            self.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.process_ref, "FINISHED", 1, 1024, exit_code=0)))
         for app_id in apps:
             for outcome in self.handle(events.UnregisterApplication(app_id)):
                 for effect in outcome.effects:

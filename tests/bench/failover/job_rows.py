@@ -24,8 +24,8 @@ from security_rows import AUTH, secure_cluster
 from spark_programs import home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended, spark_config
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest
@@ -93,7 +93,7 @@ class Jobs:
         executors = self._directory / "executors.json"
         executors.unlink(missing_ok=True)
         settings = self._directory / "job.conf"
-        settings.write_text(spark_properties({**variant.properties, "spark.driver.host": "127.0.0.1"}))
+        settings.write_text(format_spark_properties({**variant.properties, "spark.driver.host": "127.0.0.1"}))
         command = [f"{variant.environ['SPARK_HOME']}/bin/spark-submit", "--properties-file", settings, *program]
         time.sleep(2)  # The previous job's executors are still exiting.
         began = time.monotonic()
@@ -118,12 +118,14 @@ class Jobs:
 def recommended_settings() -> tuple[Capacity, dict[str, str]]:
     """Return the worker's offer and the jobs' properties that site.yml computes for HOST."""
     variables = {"spark_daemons": "sparkd", "spark_shuffle_service": True, "spark_auto_size": True}
-    defaults = recommended.spark_defaults(variables)
+    defaults = recommended.effective_spark_defaults(variables)
     request = AutoSizeRequest(cores=0, memory_mb=0, services_mb=SERVICES_MB, limits=True, properties=defaults)
-    sizes = auto_size.compute({"local": request}, {"local": HOST}, defaults, None)
+    sizes = auto_size.compute_sizes({"local": request}, {"local": HOST}, defaults, None)
     print(*sizes.report, sep="\n")
-    computed = job_defaults.properties(variables | {"__preflight_sizes": {"properties": sizes.properties}})
-    decommissioning = written(yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text())["cluster_leaving_properties"])
+    computed = job_defaults.computed_properties(variables | {"__preflight_sizes": {"properties": sizes.properties}})
+    decommissioning = flatten_properties(
+        yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text())["cluster_leaving_properties"]
+    )
     return sizes.offers["local"], decommissioning | computed | defaults
 
 
@@ -149,7 +151,7 @@ def recommended_cluster(directory: Path, source: Path, offer: Capacity, properti
     (directory / "cluster/worker-1").mkdir(parents=True)
     (directory / "cluster/worker-1/conf").symlink_to(conf)
     python_site = ROOT / "daemons" / Path(job_defaults.PYTHON_SITE).relative_to("lib")
-    shuffle = written(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
+    shuffle = flatten_properties(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
     shape = {"masters": 1, "workers": 1, "zookeeper": 1, "cores": offer.cores, "memory_mb": offer.memory_mb, "environ": environ}
     with secure_cluster(directory / "cluster", shuffle, **shape) as cluster:
         yield Variant(environ | {"PYTHONPATH": str(python_site)}, {"spark.master": cluster.master_url, **properties, **shuffle, **AUTH})

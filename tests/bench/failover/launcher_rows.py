@@ -22,8 +22,8 @@ PROGRAM = """
 import sys
 code = {"__name__": "launcher"}
 exec(open(sys.argv[1]).read(), code)
-code.update(job_account=lambda name, _: (code["pwd"].getpwnam(name), []), become=lambda *_: None)
-code["serve"](code["socket"].socket(fileno=0), sys.argv[2], "")
+code.update(validate_job_account=lambda name, _: (code["pwd"].getpwnam(name), []), drop_privileges=lambda *_: None)
+code["serve_connection"](code["socket"].socket(fileno=0), sys.argv[2], "")
 """
 
 
@@ -35,7 +35,7 @@ def launch_cost() -> float:
         listener.bind("")
         listener.listen()
         link, began_s = LauncherLink(listener.getsockname()), time.monotonic()
-        started = thread.submit(link.start, request, [output.fileno()] * 2)
+        started = thread.submit(link.request_launch, request, [output.fileno()] * 2)
         with listener.accept()[0] as connection, subprocess.Popen(argv, stdin=connection.fileno()), link.socket:
             started.result()
             return time.monotonic() - began_s

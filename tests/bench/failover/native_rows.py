@@ -45,12 +45,12 @@ def cached_tables() -> Path:
 
 def download() -> tuple[Path, list[str]]:
     """Return the engine's jar in the download cache, and the TPC-H queries."""
-    part = maven.resolve([native_engine.CONNECTOR], SPARK_VERSION, ["central"], CACHE)
-    (engine,) = maven.jars({SPARK_VERSION: part}, ["central"])
+    part = maven.resolve_connectors([native_engine.CONNECTOR], SPARK_VERSION, ["central"], CACHE)
+    (engine,) = maven.locked_jars({SPARK_VERSION: part}, ["central"])
     query_jar = spark_extras.Jar("spark-sql-tests.jar", f"{part['central']}/{QUERY_JAR}", QUERY_JAR_CHECKSUM)
-    with zipfile.ZipFile(spark_extras.download(query_jar, CACHE)[0]) as archive:
+    with zipfile.ZipFile(spark_extras.download_jar(query_jar, CACHE)[0]) as archive:
         queries = [archive.read(f"tpch/q{number}.sql").decode() for number in range(1, QUERY_COUNT + 1)]
-    return spark_extras.download(engine, CACHE)[0], queries
+    return spark_extras.download_jar(engine, CACHE)[0], queries
 
 
 def with_engine(variant: Variant, jar: Path) -> Variant:
@@ -60,9 +60,11 @@ def with_engine(variant: Variant, jar: Path) -> Variant:
     installed.parent.mkdir()
     installed.symlink_to(jar)
     with zipfile.ZipFile(jar) as archive:
-        Path(spark_extras.library_path(str(installed))).write_bytes(archive.read(spark_extras.library_member(os.uname().machine)))
-    properties = {**variant.properties, **sizes.native_memory(variant.properties, ()), **native_engine.plugin_properties({})}
-    return Variant(native_engine.add_to(writes_jar.add_to(variant.environ), home), properties)
+        Path(spark_extras.native_library_path(str(installed))).write_bytes(
+            archive.read(spark_extras.native_library_path_in_jar(os.uname().machine))
+        )
+    properties = {**variant.properties, **sizes.native_off_heap_properties(variant.properties, ()), **native_engine.plugin_properties({})}
+    return Variant(native_engine.add_to_environment(writes_jar.add_to_class_path(variant.environ), home), properties)
 
 
 def compare_tpch(

@@ -24,10 +24,10 @@ class TimedCluster(Cluster):
     cpu_s = 0.0
     paused = False
 
-    def _schedule(self, now: Now) -> None:
+    def _run_scheduler(self, now: Now) -> None:
         if not self.paused:
             begun_s = time.thread_time()
-            super()._schedule(now)
+            super()._run_scheduler(now)
             self.cpu_s += time.thread_time() - begun_s
 
 
@@ -43,9 +43,9 @@ def passes(queues: int) -> tuple[float, float]:
         nonlocal clock
         clock += 0.01
         now = Now(1_700_000_000_000 + int(clock * 1000), clock)
-        cluster.handle(event, now)
+        cluster.handle_event(event, now)
         while not cluster.paused and (due := cluster.next_deadline()) is not None and due <= clock:
-            cluster.handle(events.Tick(), now)
+            cluster.handle_event(events.Tick(), now)
 
     cluster.paused = True
     for number in range(WORKERS):
@@ -59,9 +59,9 @@ def passes(queues: int) -> tuple[float, float]:
     filling_s, cluster.cpu_s = cluster.cpu_s, 0.0
     executors = [executor for app in cluster.applications.values() for executor in app.executors.values()]
     for one in executors[:: len(executors) // EXITS]:
-        handle(events.ProcessChanged(one.worker_id, ProcessReport(one.ref, "EXITED", one.cores, one.memory_mb, exit_code=0)))
-    if cluster.counters["launched_executors"] != WORKERS * CORES + EXITS:
-        raise RuntimeError(f"{cluster.counters['launched_executors']} executors were placed instead of {WORKERS * CORES + EXITS}")
+        handle(events.ProcessChanged(one.worker_id, ProcessReport(one.process_ref, "EXITED", one.cores, one.memory_mb, exit_code=0)))
+    if cluster.event_counters["launched_executors"] != WORKERS * CORES + EXITS:
+        raise RuntimeError(f"{cluster.event_counters['launched_executors']} executors were placed instead of {WORKERS * CORES + EXITS}")
     return filling_s, cluster.cpu_s
 
 

@@ -9,7 +9,7 @@ from typing import Any
 from certificates import Authority
 from pyspark_apps import Application
 
-from sparkd.config.values import token_key
+from sparkd.config.values import parse_token_key
 from sparkd.http.security.auth import sign
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth, TlsFiles
@@ -31,7 +31,7 @@ def credentials(cluster: LocalCluster) -> tuple[Path, Path]:
     assert cluster.shape.web_tls and cluster.shape.web_tls.ca_file
     token = cluster.directory / "token"
     token.touch(0o600)
-    token.write_text(sign({"sub": "bench", "role": "operator"}, token_key(cluster.token_key_file.read_text().strip())))
+    token.write_text(sign({"sub": "bench", "role": "operator"}, parse_token_key(cluster.token_key_file.read_text().strip())))
     return cluster.shape.web_tls.ca_file, token
 
 

@@ -21,7 +21,9 @@ async def sampling_cost(work_dir: Path) -> float:
         await master.registered()
         for number in range(DRIVERS):
             master.launch(command(sys.executable, "-c", PROGRAM), ref(owner=f"driver-{number}"))
-        await until(lambda: sum(one.usage is not None and one.usage.memory_mb >= 64 for one in worker.running()) == DRIVERS, timeout_s=120)
+        await until(
+            lambda: sum(one.usage is not None and one.usage.memory_mb >= 64 for one in worker.running_processes()) == DRIVERS, timeout_s=120
+        )
         began_s = time.process_time()
         await asyncio.sleep(WINDOW_S)
         spent_s = time.process_time() - began_s

@@ -12,7 +12,7 @@ import security_rows
 import sparkd_rows
 from gateway_harness import Driver, submission
 
-from sparkd.config.users import line
+from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User
 from sparkd.rpc.spark import messages as sm
 from sparkd.rpc.spark.env import AskFailed
@@ -30,7 +30,7 @@ def cluster_with(directory: Path, count: int) -> LocalCluster:
     directory.mkdir(parents=True)
     (file := directory / "users").touch(0o600)
     users = (User(f"user-{n}", Role.SUBMITTER, account=f"spark-{n}", secret=f"the-secret-of-user-{n}") for n in reversed(range(count)))
-    file.write_text("".join(f"{line(user)}\n" for user in users))
+    file.write_text("".join(f"{format_user_line(user)}\n" for user in users))
     properties = {"spark.sparkd.separateUsers": "true", "spark.sparkd.web.usersFile": str(file)}
     return security_rows.secure_cluster(directory / "up", properties | {"spark.sparkd.zookeeper.sessionTimeout": "1500ms"}, workers=0)
 
@@ -40,8 +40,11 @@ async def submits(port: int, secret: str) -> bool:
     client = await Driver().start(auth=SparkAuth(secret))
     try:
         with contextlib.suppress(OSError, AskFailed):
-            master = await client.env.dial(sm.Address(HOST, port), client.line, 30)
-            return await master.ask("Master", sm.RequestReadyz()) is True and (await master.ask("Master", submission())).success
+            master = await client.env.connect_to_peer(sm.Address(HOST, port), client.line, 30)
+            return (
+                await master.send_request("Master", sm.RequestReadyz()) is True
+                and (await master.send_request("Master", submission())).success
+            )
         return False
     finally:
         await client.stop()

@@ -53,7 +53,7 @@ class Bench:
 
     def do(self, name: str, event: events.Event) -> Outcome:
         begin = time.perf_counter()
-        outcome = self.cluster.handle(event, self.now())
+        outcome = self.cluster.handle_event(event, self.now())
         self.times.setdefault(name, []).append(time.perf_counter() - begin)
         for write in outcome.writes:
             if write.record is None:
@@ -112,12 +112,12 @@ def recovery(bench: Bench) -> tuple[float, float]:
     records = stored(bench)
     gc.collect()
     begin = time.perf_counter()
-    bench.cluster, _ = Cluster.recover(Policy(), records, bench.now())
+    bench.cluster, _ = Cluster.recover_from_records(Policy(), records, bench.now())
     recovered = time.perf_counter() - begin
     for number in range(WORKERS):
         info = worker(number)
         held = [bench.cluster.drivers[key] for key in sorted(bench.cluster._state.drivers_of.get(info.id, ()))]
-        reports = tuple(ProcessReport(driver.ref, "RUNNING", *driver.shape) for driver in held)
+        reports = tuple(ProcessReport(driver.process_ref, "RUNNING", *driver.cores_and_memory_mb) for driver in held)
         bench.do("register, after failover", events.WorkerRegistered(info, reports))
         bench.settle("pass")
     return recovered, time.perf_counter() - begin
@@ -130,7 +130,7 @@ def busy(bench: Bench, rounds: int = 3_000) -> None:
     for number in range(rounds):
         bench.clock += 0.01
         ended = running.pop(chance.randrange(len(running)))
-        report = ProcessReport(ended.ref, "FINISHED", *ended.shape, seq=1, exit_code=0)
+        report = ProcessReport(ended.process_ref, "FINISHED", *ended.cores_and_memory_mb, seq=1, exit_code=0)
         for outcome in [bench.do("end, others launched", events.ProcessChanged(ended.worker_id, report)), *bench.settle("pass")]:
             running += [bench.cluster.drivers[effect.ref.owner] for effect in outcome.effects if isinstance(effect, LaunchDriver)]
         bench.do("submit, fits nowhere", events.SubmitDriver(number, description(number, 16, 65536)))
@@ -170,7 +170,7 @@ def memory_mb(records: Path | None) -> float:
 def measure(records: Path) -> float:
     """Recover the state and return this process's resident memory in MB."""
     with records.open() as lines:
-        cluster, _ = Cluster.recover(Policy(), (StoredRecord(*json.loads(line)) for line in lines), Now(1, 1.0))
+        cluster, _ = Cluster.recover_from_records(Policy(), (StoredRecord(*json.loads(line)) for line in lines), Now(1, 1.0))
     gc.collect()
     held = next(line for line in Path("/proc/self/status").read_text().splitlines() if line.startswith("VmRSS"))
     assert len(cluster.drivers) in (0, QUEUED + RUNNING)
@@ -214,7 +214,7 @@ def main() -> int:
         "pass_max_ms": max(passes) * 1000,
         "memory_mb": with_state,
         "memory_without_state_mb": without,
-        "json_state_ms": timed(bench.cluster.json_state) * 1000,
+        "json_state_ms": timed(bench.cluster.state_as_spark_json) * 1000,
         "driver_record_bytes": statistics.median(record_bytes),
     }
     rows = {

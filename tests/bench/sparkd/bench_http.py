@@ -29,7 +29,7 @@ from sparkd.core.effects import Answer
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.values import DriverDescription, WorkerInfo
 from sparkd.http.security.auth import sign
-from sparkd.http.server import start_master
+from sparkd.http.server import start_master_servers
 
 KEY = b"a key of thirty-two bytes or more"
 CREATE = {
@@ -71,7 +71,7 @@ def serve(pipe: Connection) -> None:
             daemon.handle(WorkerRegistered(WorkerInfo(f"worker-{number}", "127.0.0.1", number + 1, 16, 65536)))
         for _ in range(500):
             daemon.handle(SubmitDriver(0, DriverDescription("command", argv=("x",), memory_mb=1 << 20)))
-        running = await start_master(daemon)
+        running = await start_master_servers(daemon)
         pipe.send((running.web_port, running.rest_port))
         while await asyncio.get_running_loop().run_in_executor(None, pipe.recv) == "cpu":
             pipe.send(time.process_time())

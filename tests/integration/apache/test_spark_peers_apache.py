@@ -92,7 +92,7 @@ async def test_application_lifecycle(shared: ApacheMaster) -> None:
         assert isinstance(app.messages[0], RegisteredApplication) and app.messages[0].app_id == app.app_id
         assert {one.worker_id for one in app.of(ExecutorAdded)} == {worker.id for worker in workers}
         assert sum(len(worker.executors) for worker in workers) == 3
-        assert all(order.app_desc.get("name") == "app" for worker in workers for order in worker.launched())
+        assert all(order.app_desc.get_field("name") == "app" for worker in workers for order in worker.launched())
 
         # When an executor exits, the Master notifies the driver and launches a replacement.
         ending = next(worker for worker in workers if worker.executors)

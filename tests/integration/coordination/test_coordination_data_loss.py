@@ -16,9 +16,9 @@ from sparkd.coordination import backup, backup_io, records
 from sparkd.coordination.zookeeper import bootstrap as founding
 from sparkd.coordination.zookeeper.client import Bridge, NotConnected
 from sparkd.coordination.zookeeper.engine import LOST_S, ZookeeperEngine
-from sparkd.coordination.zookeeper.snapshot_files import read_record
+from sparkd.coordination.zookeeper.snapshot_files import read_store_json
 from sparkd.settings import RecoverySettings
-from sparkd.util.clock import wall_ms
+from sparkd.util.clock import unix_time_ms
 
 pytestmark = pytest.mark.lease
 
@@ -229,7 +229,7 @@ async def test_a_running_master_is_not_forgotten(zookeeper, tmp_path):
         assert await masters.command(masters.a, "forget-master", masters.b.address.url) == 0
         await masters.b.engine.close()
         await until(lambda: len(masters.a.engine.masters()) == 1, "the standby has left the election")
-        assert read_record(tmp_path / "a").masters == {masters.b.address.url}
+        assert read_store_json(tmp_path / "a").masters == {masters.b.address.url}
 
 
 async def test_reset_master_deletes_only_the_named_and_stopped_cluster(zookeeper, tmp_path):
@@ -260,8 +260,8 @@ async def test_a_failed_latch_deletion_does_not_block_the_election(servers, monk
         return True
 
     async with masters:
-        monkeypatch.setattr(Bridge, "delete", cut_off)
-        monkeypatch.setattr(founding.Bootstrapper, "should_yield", yes)
+        monkeypatch.setattr(Bridge, "delete_znode", cut_off)
+        monkeypatch.setattr(founding.Bootstrapper, "should_step_down_for_restore", yes)
         masters.a.engine._wake.set()
         await masters.b.wait_for("elected")
         await masters.a.follows(masters.b.address)
@@ -276,15 +276,15 @@ def test_records_of_an_interrupted_import_do_not_get_the_former_cluster_id(serve
 
     settings = asyncio.run(store_a_record())  # backup_io runs its own event loop.
     raws = {("worker", "w"): records.encode("worker", "w", 1, {"state": "ALIVE"})}
-    other = backup.Backup("other", 5, wall_ms(), False, "ZOOKEEPER", raws)
+    other = backup.Backup("other", 5, unix_time_ms(), False, "ZOOKEEPER", raws)
 
     def cut_off(_mark):
         raise RuntimeError("after the records, before the mark")
 
     with monkeypatch.context() as patch, pytest.raises(RuntimeError, match="before the mark"):
-        patch.setattr(founding.epochs, "encode", cut_off)
-        backup_io.write(settings, other, untouched=True)
+        patch.setattr(founding.epochs, "encode_cluster_record", cut_off)
+        backup_io.restore_backup_to_store(settings, other, untouched=True)
     with pytest.raises(backup_io.RestoreRejected, match="use another state store location"):
-        backup_io.write(settings, other, untouched=True)
-    found = backup_io.read(settings)
+        backup_io.restore_backup_to_store(settings, other, untouched=True)
+    found = backup_io.read_backup_from_store(settings)
     assert (found.cluster_id, found.raws) == ("", raws)

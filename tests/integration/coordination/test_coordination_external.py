@@ -54,6 +54,6 @@ async def test_lease_ends_half_a_tick_before_a_short_session(server: Ensemble) -
         assert leader.engine.lease_left_s() <= 6.0
         await harness.catch_up()
         latch, _ = await asyncio.to_thread(harness.admin.get, harness.engine(leader)._latch)
-        assert layout.decode_lease(latch) == 6.0
+        assert layout.decode_lease_length_s(latch) == 6.0
         harness.extra["zookeeper_tick_s"] = 11.0
         assert "tickTime=11 s" in str(await (await harness.join("b")).wait_for("misconfigured"))

@@ -13,7 +13,7 @@ from helper_files import HELPERS
 from zookeeper_harness import Proxy
 
 from sparkd.coordination import lease
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 pytestmark = pytest.mark.lease
 
@@ -88,7 +88,7 @@ async def test_a_standby_waits_for_the_lease_of_a_partitioned_leader(servers, tm
     ):
         if short_on_leader:
             await leader.wait_for_short_lease()
-        partitioned_at = boot_s()
+        partitioned_at = seconds_since_boot()
         for proxy in leader.proxies:
             proxy.flowing.clear()
         await standby.wait_for("elected")
@@ -98,7 +98,7 @@ async def test_a_standby_waits_for_the_lease_of_a_partitioned_leader(servers, tm
     print(f"lease {leader.expiry() - partitioned_at:.2f} s, takeover {takeover_s:.2f} s")
     assert leader.expiry() < standby.events["elected"]
     if short_on_leader:
-        assert takeover_s < lease.length(SESSION_S) - 1
+        assert takeover_s < lease.lease_length_s(SESSION_S) - 1
 
 
 async def test_the_leader_leaves_a_silent_server_without_a_suspension(servers, tmp_path):
@@ -106,7 +106,7 @@ async def test_the_leader_leaves_a_silent_server_without_a_suspension(servers, t
         await leader.wait_for_short_lease()
         (in_use,) = [proxy for proxy in leader.proxies if proxy.tasks]
         in_use.flowing.clear()
-        silent_at = boot_s()
+        silent_at = seconds_since_boot()
         await until(lambda: leader.expiry() > silent_at + SHORT_S + 1, "a renewal on another server")
-        print(f"renewed after {boot_s() - silent_at:.2f} s")
+        print(f"renewed after {seconds_since_boot() - silent_at:.2f} s")
         assert "suspended" not in leader.events

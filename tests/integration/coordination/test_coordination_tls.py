@@ -17,12 +17,12 @@ from fenced_cluster import FencedCluster, fence_processes
 from polling import until
 
 from sparkd import fence
-from sparkd.config.loader import load_recovery
+from sparkd.config.loader import load_recovery_settings
 from sparkd.coordination import inspect
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.coordination.zookeeper import ensemble_probe, latch_record
 from sparkd.coordination.zookeeper.short_session import run_in_session
-from sparkd.coordination.zookeeper.tls import zookeeper_context
+from sparkd.coordination.zookeeper.tls import load_zookeeper_tls_context
 from sparkd.http.monitoring.ensemble import Ensemble
 from sparkd.settings import RecoverySettings, TlsFiles
 from sparkd.up import LocalCluster
@@ -57,13 +57,15 @@ def cluster(ca: Authority, zookeeper_jars: Path, tmp_path_factory: pytest.TempPa
 
 @pytest.fixture
 def settings(cluster: LocalCluster) -> RecoverySettings:
-    return load_recovery([], {"SPARK_CONF_DIR": str(cluster.directory / "master-1" / "conf")})
+    return load_recovery_settings([], {"SPARK_CONF_DIR": str(cluster.directory / "master-1" / "conf")})
 
 
 def sessions(settings: RecoverySettings) -> list[str]:
     """Return the server's `cons` lines of the connections that have a session."""
     host, _, port = settings.zookeeper_url.partition(":")
-    with zookeeper_context(settings).wrap_socket(socket.create_connection((host, int(port)), 30), server_hostname=host) as connection:
+    with load_zookeeper_tls_context(settings).wrap_socket(
+        socket.create_connection((host, int(port)), 30), server_hostname=host
+    ) as connection:
         connection.sendall(b"cons")
         return [line for line in connection.makefile() if "sid=" in line]
 
@@ -97,33 +99,33 @@ def test_the_fence_command_finds_the_tls_files_in_the_latch_record(cluster: Loca
     (helper,) = fence_processes(cluster.child(first).pid)
     os.kill(helper, signal.SIGKILL)
     cluster.kill(first, restart=False)
-    assert fence.fence(cluster.latch_record(first), settings.zookeeper_secret, 30.0)[0] == "fenced"
+    assert fence.delete_dead_master_latch(cluster.latch_record(first), settings.zookeeper_secret, 30.0)[0] == "fenced"
     assert leading(cluster).name != first
     cluster.wait_alive()
     cluster.wait_driver(driver, "RUNNING")
 
 
 def test_tools_and_probes_connect(settings: RecoverySettings, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert inspect.read(settings)["cluster_id"]
-    (zxid,) = ensemble_probe.newest(settings.zookeeper_url, settings.zookeeper_secret, zookeeper_context(settings))
+    assert inspect.read_store_state(settings)["cluster_id"]
+    (zxid,) = ensemble_probe.query_latest_zxids(settings.zookeeper_url, settings.zookeeper_secret, load_zookeeper_tls_context(settings))
     assert isinstance(zxid, int)
     monkeypatch.setattr("sparkd.http.monitoring.ensemble.PATIENCE_S", 30.0)
     ensemble = Ensemble(settings)
-    asyncio.run(ensemble.refresh())
-    assert [sample.value for family in ensemble.metrics() for sample in family.samples] == [1]
+    asyncio.run(ensemble.probe_if_stale())
+    assert [sample.value for family in ensemble.serving_metrics() for sample in family.samples] == [1]
 
 
 def test_large_and_pipelined_requests_work_after_a_reconnection(settings: RecoverySettings) -> None:
     data = os.urandom(200_000)
 
     async def work(bridge, _place) -> None:
-        await bridge.create("/large", data, ephemeral=True)
+        await bridge.create_znode("/large", data, ephemeral=True)
         states: asyncio.Queue[str] = asyncio.Queue()
         bridge.changed = states.put_nowait
-        bridge.drop("test")
+        bridge.drop_server_connection("test")
         assert [await states.get(), await states.get()] == ["SUSPENDED", "CONNECTED"]
-        assert await bridge.data("/large") == data
-        assert all(await asyncio.gather(*(bridge.exists("/large") for _ in range(300))))
+        assert await bridge.read_data_if_exists("/large") == data
+        assert all(await asyncio.gather(*(bridge.stat_if_exists("/large") for _ in range(300))))
 
     asyncio.run(run_in_session(settings, 30.0, work))
 
@@ -134,7 +136,7 @@ def test_an_unverified_server_is_rejected_with_the_reason(settings: RecoverySett
         wrong = replace(settings, zookeeper_tls=replace(settings.zookeeper_tls, ca_file=Authority(tmp_path).file))
     else:
         wrong = replace(settings, zookeeper_url=settings.zookeeper_url.replace("127.0.0.1", "localhost"))
-    (response,) = ensemble_probe.newest(wrong.zookeeper_url, "", zookeeper_context(wrong))
+    (response,) = ensemble_probe.query_latest_zxids(wrong.zookeeper_url, "", load_zookeeper_tls_context(wrong))
     assert "certificate verify failed" in response
     with pytest.raises(StoreUnavailable, match=r"certificate verify failed.*check spark\.sparkd\.zookeeper\.tls\.caFile"):
         asyncio.run(run_in_session(wrong, 2.0, lambda *_: asyncio.sleep(0)))

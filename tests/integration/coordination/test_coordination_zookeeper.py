@@ -57,17 +57,17 @@ async def test_records_of_an_earlier_version_are_loaded_completely(store: Zookee
 async def test_a_latch_that_is_created_twice_does_not_block_the_election(store: ZookeeperHarness, monkeypatch) -> None:
     """On a slow ensemble, a create request whose response was lost can be applied just before its retry."""
     # A real master's port is open, so its first latch would not be removed as that of an unreachable leader.
-    monkeypatch.setattr("sparkd.coordination.zookeeper.engine._listens", AsyncMock(return_value=True))
+    monkeypatch.setattr("sparkd.coordination.zookeeper.engine._accepts_tcp_connections", AsyncMock(return_value=True))
     a = await store.leader("a")
     bridge = store.bridge(a)
-    original, created = bridge.create, []
+    original, created = bridge.create_znode, []
 
     async def create_twice(*arguments, **options):
-        bridge.create = original
+        bridge.create_znode = original
         created.extend([await original(*arguments, **options), await original(*arguments, **options)])
         return created[-1]
 
-    bridge.create = create_twice
+    bridge.create_znode = create_twice
     await asyncio.to_thread(store.admin.delete, a.engine.describe()["latch"])
     await until(lambda: a.names().count("elected") == 2)
     latches = await asyncio.to_thread(store.admin.get_children, f"{store.directory}/election")
@@ -79,13 +79,13 @@ async def test_a_write_that_arrives_late_changes_nothing(store: ZookeeperHarness
     """A write that timed out may still reach a slow server later. Its version check must then fail."""
     a = await store.leader("a")
     bridge = store.bridge(a)
-    original, late = bridge.transaction, []
+    original, late = bridge.commit_transaction, []
 
     async def recorded(ops: list[Op], timeout_s: float | None = None) -> None:
         late.append(list(ops))
         await original(ops, timeout_s)
 
-    bridge.transaction = recorded  # type: ignore[assignment, method-assign]
+    bridge.commit_transaction = recorded  # type: ignore[assignment, method-assign]
     await a.store("r1", ("driver", "d", {"n": 1}))
     await a.store("r2", ("driver", "d", {"n": 2}))
     with pytest.raises(Exception, match="BadVersion"):
@@ -100,7 +100,7 @@ async def test_a_write_that_arrives_just_before_its_retry_is_detected(store: Zoo
     """The write is applied after the engine has checked for it, but before the retry."""
     a = await store.leader("a")
     bridge = store.bridge(a)
-    original = bridge.transaction
+    original = bridge.commit_transaction
     calls = []
 
     async def late(ops: list[Op], timeout_s: float | None = None) -> None:
@@ -113,10 +113,10 @@ async def test_a_write_that_arrives_just_before_its_retry_is_detected(store: Zoo
             await original(calls[0], timeout_s)
         await original(ops, timeout_s)
 
-    bridge.transaction = late  # type: ignore[assignment, method-assign]
+    bridge.commit_transaction = late  # type: ignore[assignment, method-assign]
     await a.store("r1", ("driver", "d", {"n": 1}))
     assert len(calls) == 2
-    bridge.transaction = original  # type: ignore[method-assign]
+    bridge.commit_transaction = original  # type: ignore[method-assign]
     await a.store("r2", ("driver", "d", None))
     assert contents(await a.engine.load()) == []
 
@@ -126,21 +126,21 @@ async def test_a_latch_whose_reply_is_lost_is_found(store: ZookeeperHarness, mon
     """The reply may be lost, or the connection may drop just after it. In both cases the engine must not create a second latch."""
     from sparkd.coordination.zookeeper.client import Bridge, Unanswered
 
-    original = Bridge.create
+    original = Bridge.create_znode
     lost: list[str] = []
 
     async def create(bridge: Bridge, path: str, data: bytes = b"", **options: bool) -> str:
         made = await original(bridge, path, data, **options)
         if options.get("sequence") and not lost:
             lost.append(made)
-            bridge.drop("test")
+            bridge.drop_server_connection("test")
             if not answered:
                 raise Unanswered("test")
             while bridge.connected:
                 await asyncio.sleep(0.001)
         return made
 
-    monkeypatch.setattr(Bridge, "create", create)
+    monkeypatch.setattr(Bridge, "create_znode", create)
     a = await store.join("a")
     await a.wait_for("elected")
     assert store.engine(a)._latch == lost[0]
@@ -444,8 +444,8 @@ async def test_a_paused_leader_has_no_lease_when_it_resumes(store: ZookeeperHarn
 
 
 async def test_a_renewal_does_not_wait_for_the_previous_response(store, monkeypatch):
-    bridge = (await store.leader("a")).engine._zk()
-    write, both = bridge.set, asyncio.Barrier(2)
+    bridge = (await store.leader("a")).engine._require_zookeeper_client()
+    write, both = bridge.set_znode_data, asyncio.Barrier(2)
     overlapped = asyncio.Event()
 
     async def answered_with_the_next(*arguments, **named):
@@ -453,5 +453,5 @@ async def test_a_renewal_does_not_wait_for_the_previous_response(store, monkeypa
         await both.wait()
         overlapped.set()
 
-    monkeypatch.setattr(bridge, "set", answered_with_the_next)
+    monkeypatch.setattr(bridge, "set_znode_data", answered_with_the_next)
     assert await asyncio.wait_for(overlapped.wait(), 30)

@@ -38,8 +38,8 @@ def test_the_leader_is_replaced_before_its_session_expires_and_the_fence_process
     (fencer,) = fence_processes(child.pid)
     os.kill(fencer, signal.SIGTERM)  # systemd signals the whole unit, and the fence process must ignore that.
     log_start = len(child.log.read_text())
-    child.signal(how)
-    until(lambda: latchrecord.start_of(fencer) is None)
+    child.send_signal(how)
+    until(lambda: latchrecord.read_process_start_ticks(fencer) is None)
     until(lambda: leading(cluster).name != first)
     cause = "event=fence result='fenced'" if how == signal.SIGKILL else "event=latch_released"
     assert cause in child.log.read_text()[log_start:]

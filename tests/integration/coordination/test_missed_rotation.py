@@ -33,7 +33,7 @@ def rotate(cluster, master):
 
 def responds(cluster, port, path, status=200):
     """Return whether a request with the old key's token gets this status."""
-    response = cluster._get(port, path, TIMEOUT_S)
+    response = cluster._http_get(port, path, TIMEOUT_S)
     return response is not None and response.status == status
 
 
@@ -79,9 +79,9 @@ def test_a_stale_master_leads_last_and_rejects_the_old_key(zookeeper_jars, tmp_p
 class SeparateSecrets(LocalCluster):
     """A local cluster in which each daemon has its own copy of the cluster secret."""
 
-    def _conf(self, name, own):
+    def _write_daemon_config(self, name, own):
         self.install(name, self.secret_file.read_bytes().strip())
-        return super()._conf(name, {**own, "spark.sparkd.secretFile": str(self.directory / name / "secret")})
+        return super()._write_daemon_config(name, {**own, "spark.sparkd.secretFile": str(self.directory / name / "secret")})
 
     def install(self, name, secret, retired=b""):
         directory = self.directory / name

@@ -6,8 +6,8 @@ import pytest
 from cluster_helpers import leading
 from polling import DEADLINE_S, until
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import Service, master_health
-from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import ask_master
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import Service, query_master_health
+from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import query_master
 from sparkd.up import LocalCluster, UpError, free_ports
 
 pytestmark = pytest.mark.lease
@@ -25,16 +25,16 @@ def test_the_leader_may_stop_only_while_its_standby_is_in_the_election(zookeeper
         safety = {"host": leader.name, "members": members, "zookeeper": {"z": [cluster.zookeeper]}, "accept_outage": False}
         health = {"kind": "master", "address": "127.0.0.1", "port": leader.web, "running_config": None}
         service = Service({"unit": leader.name, "health": health}, [])
-        assert service.hazard(safety, repair=False, timeout=DEADLINE_S) == ""
+        assert service.wait_until_safe_to_stop(safety, repair=False, timeout=DEADLINE_S) == ""
 
         cluster.stop(standby.name)
         conf = tmp_path / standby.name / "conf/spark-defaults.conf"
         conf.write_text(conf.read_text().replace(cluster.zookeeper, f"127.0.0.1:{free_ports(1)[0]}"))
         cluster.start_one(standby.name)
-        until(lambda: master_health(members[standby.name][0]).status == "STANDBY", 60)
+        until(lambda: query_master_health(members[standby.name][0]).status == "STANDBY", 60)
 
-        assert f"{standby.name} (STANDBY, but cannot take over" in service.hazard(safety, repair=False, timeout=0)
-        assert not master_health(members[standby.name][0]).healthy
-        assert ask_master("127.0.0.1", standby.web, DEADLINE_S)["not_ready"]
+        assert f"{standby.name} (STANDBY, but cannot take over" in service.wait_until_safe_to_stop(safety, repair=False, timeout=0)
+        assert not query_master_health(members[standby.name][0]).healthy
+        assert query_master("127.0.0.1", standby.web, DEADLINE_S)["not_ready"]
         with pytest.raises(UpError, match="0 of 1 standbys"):
             cluster.wait_standbys(0)

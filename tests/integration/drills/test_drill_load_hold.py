@@ -12,8 +12,8 @@ from polling import until
 from pyspark_apps import spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Scene
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.hold import FETCH, MAP, hold_job
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import Job, Load, parse_load
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.hold import FETCH, MAP, hold_job_until_fault_step
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import Job, Load, parse_test_application_log
 
 pytestmark = pytest.mark.slow
 
@@ -25,10 +25,10 @@ TIMEOUT_S = 180
 class TwoHosts(Plantable):
     """A local cluster in which the target worker has its own address."""
 
-    def _add(self, name, command, directory, environ, fenced=False):
+    def _add_child(self, name, command, directory, environ, fenced=False):
         if name == TARGET_WORKER:
             command[command.index("-h") + 1] = TARGET_ADDRESS
-        super()._add(name, command, directory, environ, fenced)
+        super()._add_child(name, command, directory, environ, fenced)
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +43,7 @@ def recorder(tmp_path_factory):
 
 
 def load(recorder: Recorder) -> Load:
-    return parse_load(recorder.files()["load.jsonl"])
+    return parse_test_application_log(recorder.files()["load.jsonl"])
 
 
 def hold(recorder: Recorder, stage: str, address: str = TARGET_ADDRESS) -> subprocess.CompletedProcess:
@@ -51,7 +51,7 @@ def hold(recorder: Recorder, stage: str, address: str = TARGET_ADDRESS) -> subpr
     recorder.jobs(1)
     until(lambda: len(load(recorder).jobs[-1].executors or {}) == 2, TIMEOUT_S)
     scene = Scene("sparkd", "FILESYSTEM", True, "", "", (), (), (), settings={"drill_dir": recorder.directory})
-    return subprocess.run(hold_job(scene, stage, address).argv, capture_output=True, text=True, timeout=TIMEOUT_S)
+    return subprocess.run(hold_job_until_fault_step(scene, stage, address).argv, capture_output=True, text=True, timeout=TIMEOUT_S)
 
 
 def kill_target_executor(recorder: Recorder) -> None:

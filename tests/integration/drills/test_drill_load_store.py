@@ -27,7 +27,7 @@ def api(context, what):
     return json.load(urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url))
 
 
-results = [[query(context, what) for what in ("executors", "stages/0?details=true")] for query in (api, load.query_store)]
+results = [[query(context, what) for what in ("executors", "stages/0?details=true")] for query in (api, load.query_status_store)]
 with open(sys.argv[1], "w") as file:
     json.dump(results, file)
 """

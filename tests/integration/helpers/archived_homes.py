@@ -35,7 +35,7 @@ def add_archive(environ: dict[str, str]) -> dict[str, str]:
     (home / "python3").symlink_to(sys.executable)
     shutil.copy(class_archive.__file__, home)
     # Other accounts cannot reach a test's directories.
-    archive_build.build(f"{environ['JAVA_HOME']}/bin/java", str(home), str(home / "conf"), sys.executable, getpass.getuser())
+    archive_build.build_class_archive(f"{environ['JAVA_HOME']}/bin/java", str(home), str(home / "conf"), sys.executable, getpass.getuser())
     return environ | {"BASH_ENV": str(shutil.copy(ROOT / "templates/class_archive.sh", home))}
 
 

@@ -71,7 +71,7 @@ class Recorder:
     def frame(self, frame: frames.Frame) -> None:
         """Record the stream in a frame."""
         if frame.type == frames.RPC_FAILURE:
-            print("  RpcFailure:", frames.failure_text(frame)[:200].splitlines()[:1])
+            print("  RpcFailure:", frames.decode_failure_text(frame)[:200].splitlines()[:1])
             return
         stream = frame.body if frame.type == frames.RPC_RESPONSE else frames.parse_request(frame.body).stream
         self.keep(stream)
@@ -81,7 +81,7 @@ class Recorder:
         try:
             message, _ = codec.decode(stream, self.lines)
         except ValueError as error:
-            name, message = f"UNREADABLE-{getattr(reader.read(stream), 'name', 'value').rpartition('$')[2]}", None
+            name, message = f"UNREADABLE-{getattr(reader.deserialize(stream), 'class_name', 'value').rpartition('$')[2]}", None
             print("  unreadable:", error)
         else:
             name = variant(message)
@@ -153,7 +153,7 @@ class Tap:
             return
         self._parser.feed(data)
         try:
-            while frame := self._parser.next():
+            while frame := self._parser.next_frame():
                 self._recorder.frame(frame)
         except frames.FrameError as error:  # File and block transfers are not RPC messages.
             print("  not RPC:", error)
@@ -191,14 +191,14 @@ class FakePeer:
 
     def send(self, endpoint: str, message: messages.Message) -> None:
         """Send a one-way message."""
-        self._socket.sendall(frames.one_way_frame(self._body(endpoint, message)))
+        self._socket.sendall(frames.encode_one_way_frame(self._body(endpoint, message)))
 
     def ask(self, endpoint: str, message: messages.Message) -> None:
         """Send a request. The response is recorded."""
-        self._socket.sendall(frames.request_frame(1, self._body(endpoint, message)))
+        self._socket.sendall(frames.encode_request_frame(1, self._body(endpoint, message)))
 
     def _body(self, endpoint: str, message: messages.Message) -> bytes:
-        return frames.request_body(self._me, self._peer, endpoint, codec.encode(message, self._line))
+        return frames.encode_request_body(self._me, self._peer, endpoint, codec.encode(message, self._line))
 
 
 class Recording:
@@ -214,7 +214,7 @@ class Recording:
         core = next((home / "jars").glob("spark-core_*.jar"))
         self.scala, self.release = core.stem.removeprefix("spark-core_").split("-", 1)
         self.lines = SparkVersions()
-        line = self.lines.named(".".join(self.release.split(".")[:2]))
+        line = self.lines.find_version_by_name(".".join(self.release.split(".")[:2]))
         assert line, "sparkd ships no table for this Spark version"
         self.line = line
         self.recorder = Recorder(self.lines)

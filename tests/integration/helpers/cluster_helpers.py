@@ -146,7 +146,7 @@ def rest(cluster: LocalCluster) -> None:
         child.start()
     for child in cluster.children.values():
         if child.running:
-            child.signal(signal.SIGCONT)
+            child.send_signal(signal.SIGCONT)
     if cluster.zookeeper:
         cluster.wait_quorum(60)
     cluster.wait_alive(60)

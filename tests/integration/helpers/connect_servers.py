@@ -22,7 +22,7 @@ from inventories import PLAIN
 from pyspark_apps import environment
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from sparkd.up import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -113,10 +113,10 @@ class Processes(contextlib.ExitStack):
         conf = self.directory / variables["inventory_hostname"]
         environ = environment(self.home, conf, defaults) | ({probe.TOKEN_VARIABLE: token} if token else {})
         merged = conf / "spark.conf"
-        own = settings.properties({**variables, "_spark_connect_jar": str(JAR)})
-        merged.write_text((conf / "spark-defaults.conf").read_text() + spark_properties(own))
+        own = settings.server_properties({**variables, "_spark_connect_jar": str(JAR)})
+        merged.write_text((conf / "spark-defaults.conf").read_text() + format_spark_properties(own))
         watchdog = shlex.join([sys.executable, "-I", probe.__file__, str(settings.server_port(variables)), "3"])
-        script = f"{watchdog} & exec {shlex.join(settings.command(str(self.home), str(merged)))}"
+        script = f"{watchdog} & exec {shlex.join(settings.server_command(str(self.home), str(merged)))}"
         return self._start(conf.name, ["sh", "-c", script], env=environ, cwd=conf)
 
     def client(self, name: str, bundle: Path) -> Client:

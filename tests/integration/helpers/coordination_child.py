@@ -11,11 +11,11 @@ from sparkd.coordination.api import MasterAddress, Misconfigured
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine
 from sparkd.core.values import Epoch
 from sparkd.settings import RecoverySettings
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 
 def print_line(*words: object) -> None:
-    print(boot_s(), *words, flush=True)
+    print(seconds_since_boot(), *words, flush=True)
 
 
 class Listener:

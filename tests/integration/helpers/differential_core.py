@@ -11,7 +11,7 @@ from sparkd.core.effects import Answer, EndProcess, LaunchExecutor, Outcome
 from sparkd.core.entities import Application
 from sparkd.core.values import ApplicationDescription, Now, Policy, ProcessRef, ProcessReport, ResourceProfile, WorkerInfo
 from sparkd.rpc.spark.messages import Profile
-from sparkd.spark_peers.descriptions import profile
+from sparkd.spark_peers.descriptions import to_resource_profile
 
 #: Seconds between events. Executors run long enough that an exit does not count as a startup failure, which Apache does not track.
 STEP_S = 20.0
@@ -58,7 +58,7 @@ class CoreSide:
             self._event(events.RequestExecutors(1, self.ids[name], ((0, total),)))
             return
         default = self.application(name).description.profile
-        self._event(events.RequestExecutors(1, self.ids[name], ((asked.id, total),), (profile(asked, default),)))
+        self._event(events.RequestExecutors(1, self.ids[name], ((asked.id, total),), (to_resource_profile(asked, default),)))
 
     def give_back(self, name: str, executors: tuple[int, ...]) -> None:
         """Release executors, as dynamic allocation does."""
@@ -67,7 +67,9 @@ class CoreSide:
     def exit(self, name: str, executor: int, code: int) -> None:
         """Let an executor exit with `code`."""
         found = self.application(name).executors[executor]
-        self._event(events.ProcessChanged(found.worker_id, ProcessReport(found.ref, "EXITED", found.cores, found.memory_mb, 0, 0, 0, code)))
+        self._event(
+            events.ProcessChanged(found.worker_id, ProcessReport(found.process_ref, "EXITED", found.cores, found.memory_mb, 0, 0, 0, code))
+        )
 
     def application(self, name: str) -> Application:
         """Return an active application by name."""
@@ -83,16 +85,16 @@ class CoreSide:
 
     def document(self) -> dict[str, Any]:
         """Return the equivalent of the /json/ document."""
-        return {"url": "spark://here", **self.cluster.json_state(self.now.wall_ms), "status": "ALIVE"}
+        return {"url": "spark://here", **self.cluster.state_as_spark_json(self.now.wall_ms), "status": "ALIVE"}
 
     def _event(self, event: events.Event) -> None:
         self.time += STEP_S
         for worker_id in self.cluster.workers:
-            self.cluster.handle(events.WorkerHeartbeat(worker_id), self.now)
-        todo = deque(self._carried_out(self.cluster.handle(event, self.now)))
+            self.cluster.handle_event(events.WorkerHeartbeat(worker_id), self.now)
+        todo = deque(self._carried_out(self.cluster.handle_event(event, self.now)))
         while True:
             while todo:
-                todo += self._carried_out(self.cluster.handle(todo.popleft(), self.now))
+                todo += self._carried_out(self.cluster.handle_event(todo.popleft(), self.now))
             due = self.cluster.next_deadline()
             if due is None or due > self.time:
                 return

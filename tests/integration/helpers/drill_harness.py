@@ -19,11 +19,11 @@ from cluster_helpers import leading, standing_by
 from polling import until
 from pyspark_apps import JAVA, environment
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import evaluate_drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Request, decide
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Request, build_plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse_recording
 from sparkd.localcluster.process import Child
 from sparkd.up import LocalCluster
 
@@ -54,10 +54,10 @@ class Plantable(LocalCluster):
         child = self.children[name]
         before = child.starts
         self.plant(name, fault)
-        child.signal(number)
+        child.send_signal(number)
         until(lambda: child.starts > before and child.running)
 
-    def _fence(self, child: Child) -> None:
+    def _fence_dead_master(self, child: Child) -> None:
         program = [
             sys.executable,
             "-m",
@@ -321,7 +321,7 @@ SETTINGS: Mapping[str, Any] = {
 def planned(cluster: Plantable, drill: str, key: str, jobs: bool = False) -> dict[str, Any]:
     """Return the drill's real plan, without the checks that do not apply here."""
     wish = Request(drill, "loopback", lab=True, settings=SETTINGS, key=key)
-    found = decide(wish, status_of(cluster)).as_dict()
+    found = build_plan(wish, status_of(cluster)).as_dict()
     absent = NOT_HERE | (frozenset() if jobs else OF_JOBS)
     return {**found, "checks": [name for name in found["checks"] if name not in absent]}
 
@@ -331,8 +331,8 @@ def evaluated(recorder: ObserverHost, plan: Mapping[str, Any], **subject: float)
 
     All other thresholds are disabled, because they would only measure this machine's load. Their measurements must still exist.
     """
-    known = {**dict.fromkeys(bounds(DRILLS[plan["drill"]], plan["kind"])), **subject}
-    return list(judge(plan, parse(plan, recorder.files()), known).checks)
+    known = {**dict.fromkeys(drill_thresholds(DRILLS[plan["drill"]], plan["kind"])), **subject}
+    return list(evaluate_drill(plan, parse_recording(plan, recorder.files()), known).checks)
 
 
 def failed(checks: Sequence[Check]) -> dict[str, str]:

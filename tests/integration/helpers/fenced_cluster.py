@@ -11,8 +11,8 @@ from sparkd.up import LocalCluster
 class FencedCluster(LocalCluster):
     """A local cluster whose masters are fenced only by their own fence processes."""
 
-    def _add(self, name: str, command: Sequence[str], directory: Path, environ: Mapping[str, str], fenced: bool = False) -> None:
-        super()._add(name, [*command, "--fence"] if fenced else command, directory, environ)
+    def _add_child(self, name: str, command: Sequence[str], directory: Path, environ: Mapping[str, str], fenced: bool = False) -> None:
+        super()._add_child(name, [*command, "--fence"] if fenced else command, directory, environ)
 
 
 def fence_processes(master: int) -> list[int]:

@@ -26,7 +26,7 @@ def _described(node: Node, seen: dict[int, int]) -> Iterator[str]:
     elif isinstance(node, JavaClass):
         yield f"class {node.desc.name}"
     elif node.desc.name.removeprefix("java.lang.") in BOXES.values():
-        yield _boxed(node.desc.name.removeprefix("java.lang."), node.get("value"))
+        yield _boxed(node.desc.name.removeprefix("java.lang."), node.get_field("value"))
     elif id(node) in seen:
         yield f"#{seen[id(node)]}"
     else:
@@ -55,7 +55,7 @@ def _whole(node: JavaArray | JavaObject, seen: dict[int, int]) -> Iterator[str]:
             yield ","
     elif node.desc.interfaces:
         yield f"proxy {' '.join(node.desc.interfaces)}{{"
-        yield from _described(node.get("h"), seen)
+        yield from _described(node.get_field("h"), seen)
     else:
         yield f"{name}{{"
         written = node.data[-1].annotations
@@ -73,7 +73,7 @@ def _whole(node: JavaArray | JavaObject, seen: dict[int, int]) -> Iterator[str]:
                 yield from _described(value, seen)
                 yield ","
         else:
-            for desc, data in zip(node.desc.chain(), node.data, strict=True):
+            for desc, data in zip(node.desc.class_hierarchy(), node.data, strict=True):
                 codes = {field.name: field.code for field in desc.fields} | {"x": "I"}
                 for field, value in sorted((data.values | _hidden(name, data)).items()):
                     yield f"{field}="

@@ -36,7 +36,7 @@ def never_steps_down() -> None:
         return True
 
     Master.status = status  # type: ignore[method-assign]
-    Master.settled = settled  # type: ignore[method-assign]
+    Master.wait_until_stored = settled  # type: ignore[method-assign]
     Master.on_suspended = deaf  # type: ignore[method-assign]
     Master.on_deposed = deaf  # type: ignore[method-assign]
 
@@ -45,7 +45,7 @@ def idle_fence() -> None:
     """Make the fence report success without deleting the latch."""
     import sparkd.fence
 
-    sparkd.fence.fence = lambda record, *_: ("fenced", str(record))
+    sparkd.fence.delete_dead_master_latch = lambda record, *_: ("fenced", str(record))
 
 
 def wrong_fence() -> None:
@@ -53,22 +53,22 @@ def wrong_fence() -> None:
     import sparkd.fence
     from sparkd.coordination.zookeeper import latch_record as latchrecord
 
-    whole = sparkd.fence.fence
+    whole = sparkd.fence.delete_dead_master_latch
 
     def fence(record_path: Path, *arguments: Any) -> tuple[str, str]:
         others = record_path.parent.parent.glob("*/" + record_path.name)
         first = min(others, key=lambda path: latchrecord.load(path).latch.rpartition("-")[2])
         return whole(first, *arguments)
 
-    sparkd.fence.fence = fence
-    sparkd.fence._dead = lambda *_: True
+    sparkd.fence.delete_dead_master_latch = fence
+    sparkd.fence._wait_for_process_exit = lambda *_: True
 
 
 def kills_executors() -> None:
     """Make a worker kill its executors when the leader changes."""
     from sparkd.worker.daemon import Worker
 
-    follow = Worker._follow
+    follow = Worker._follow_leader
 
     async def followed(self: Any, link: Any, epoch: Any) -> None:
         before = self.epoch()
@@ -76,9 +76,9 @@ def kills_executors() -> None:
         if before is not None and self.epoch() != before:
             refs = [one.ref for one in self._pool.active.values() if one.ref.kind == "executor"]
             print(f"event=planted ends={json.dumps([str(ref) for ref in refs])}", file=sys.stderr, flush=True)
-            await asyncio.gather(*(self._pool.end(ref, "planted: the master has changed") for ref in refs))
+            await asyncio.gather(*(self._pool.kill_process(ref, "planted: the master has changed") for ref in refs))
 
-    Worker._follow = followed  # type: ignore[method-assign]
+    Worker._follow_leader = followed  # type: ignore[method-assign]
 
 
 def idle_latchkeeper() -> None:
@@ -90,7 +90,7 @@ def idle_latchkeeper() -> None:
         log_event("fence", result="fenced", deleted=[])
         return "fenced"
 
-    fence.fence = idle  # type: ignore[assignment]
+    fence.fence_dead_master = idle  # type: ignore[assignment]
 
 
 PLANTED = (never_steps_down, idle_fence, wrong_fence, kills_executors, idle_latchkeeper)

@@ -57,7 +57,7 @@ def install(root, variables):
 
 def client_environment(home):
     """Return the environment of a client-mode driver with a Spark from `install`, on a host of a sparkd cluster."""
-    return writes_jar.add_to(os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")})
+    return writes_jar.add_to_class_path(os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")})
 
 
 def local_submit(home, master="local[1]"):

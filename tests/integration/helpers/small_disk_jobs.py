@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from sparkd import cli
-from sparkd.shared.disk_space import Space, reserve
+from sparkd.shared.disk_space import Space, output_cleanup_threshold
 from sparkd.up import LocalCluster, Shape
 
 JOBS = 60
@@ -15,7 +15,10 @@ def main(disk: Path, project: Path) -> None:
     size = shutil.disk_usage(disk).total
     (project / "model.bin").write_bytes(bytes(10 * size // JOBS + 1))
     # Uploads must succeed without using the worker's reserve.
-    properties = {"spark.sparkd.uploads.minFreeSpace": f"{reserve(Space(size, 0)).size >> 20}m", "spark.local.dir": str(disk / "local")}
+    properties = {
+        "spark.sparkd.uploads.minFreeSpace": f"{output_cleanup_threshold(Space(size, 0)).size >> 20}m",
+        "spark.local.dir": str(disk / "local"),
+    }
     shape = Shape(masters=1, workers=1, recovery="filesystem", properties=properties)
     with LocalCluster(disk / "cluster", shape) as cluster:
         submit = ["submit", "--masters={}:{}".format(*cluster.rest[0]), "--wait", "--memory=64m", "--working-dir", str(project)]

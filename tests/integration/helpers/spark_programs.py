@@ -109,9 +109,9 @@ class Session:
 
     def prompt(self) -> None:
         """Wait for the prompt, and define the session's value."""
-        self.shell.read(PROMPT, MARGIN_S)
-        self.shell.type(f'val session = "{self.value}"')
-        self.shell.read(PROMPT, MARGIN_S)
+        self.shell.read_until_match(PROMPT, MARGIN_S)
+        self.shell.send_line(f'val session = "{self.value}"')
+        self.shell.read_until_match(PROMPT, MARGIN_S)
 
     def ask(self, pause_ms: int = 0) -> tuple[str, set[str]]:
         """Run a job, and verify its result and the session's value. Return the application id and the executors."""
@@ -123,12 +123,12 @@ class Session:
         self._number += 1
         job = f"sc.parallelize(1 to 1000, 8).mapPartitions(part => {{ Thread.sleep({pause_ms}); part.map(_.toLong) }}).sum().toLong"
         alive = 'sc.statusTracker.getExecutorInfos.map(e => e.host + ":" + e.port).toSet.toSeq.sorted.mkString(",")'
-        self.shell.type(f'println(s"<said {self._number} ${{session}} ${{{job}}} ${{sc.applicationId}} [" + {alive} + "]>")')
+        self.shell.send_line(f'println(s"<said {self._number} ${{session}} ${{{job}}} ${{sc.applicationId}} [" + {alive} + "]>")')
 
     def answer(self) -> tuple[str, set[str]]:
         """Wait for the job that `begin` entered and verify its result. Return the application id and the executors."""
         try:
-            found = self.shell.read(self.ANSWER, MARGIN_S)
+            found = self.shell.read_until_match(self.ANSWER, MARGIN_S)
         except ShellError as error:
             raise AssertionError(f"{error}\n{self.output()}") from error
         number, session, total, app, executors = (group.decode() for group in found.groups())
@@ -137,9 +137,9 @@ class Session:
 
     def quit(self) -> int:
         """:quit; returns the exit code."""
-        self.shell.type(":quit")
+        self.shell.send_line(":quit")
         with contextlib.suppress(ShellError):  # The read fails when the shell exits.
-            self.shell.read(re.compile(rb"$never"), 60)
+            self.shell.read_until_match(re.compile(rb"$never"), 60)
         return self.shell.process.wait(60)
 
     def output(self) -> str:

@@ -26,11 +26,11 @@ class UnsharedCluster(LocalCluster):
         for path in (self.shared, self.private, self.laptop, *self.disks.values()):
             path.mkdir(parents=True)
 
-    def _add(self, name, command, directory, environ, fenced=False):
+    def _add_child(self, name, command, directory, environ, fenced=False):
         if name in self.disks:
             deployed_worker.configure(directory, environ)  # The connector tests run without integration/conftest.py.
             hidden = [self.laptop, *(self.directory / other for other in self.disks if other != name)]
             mounts = [["--bind", self.disks[name], self.private], *(["-t", "tmpfs", "none", path] for path in hidden)]
             script = "".join(f"mount {shlex.join(map(str, words))} && " for words in mounts) + 'exec "$@"'
             command, environ = [*UNSHARE, "sh", "-c", script, "sh", *command], environ | self.variables.get(name, {})
-        super()._add(name, command, directory, environ, fenced)
+        super()._add_child(name, command, directory, environ, fenced)

@@ -135,7 +135,7 @@ class ZookeeperHarness(EngineHarness):
         raise AssertionError(f"the test could not close the ZooKeeper session of {master.name}")
 
     async def drop_connection(self, master: Master) -> None:
-        self.bridge(master).drop("test")
+        self.bridge(master).drop_server_connection("test")
 
     async def cut(self, master: Master) -> None:
         for proxy in self.proxies[master.name]:
@@ -156,16 +156,16 @@ class ZookeeperHarness(EngineHarness):
 
     def _once(self, master: Master, carried_out: bool) -> None:
         bridge = self.bridge(master)
-        original = bridge.transaction
+        original = bridge.commit_transaction
 
         async def lossy(ops: Sequence[Op], timeout_s: float | None = None) -> None:
-            bridge.transaction = original  # type: ignore[method-assign]
+            bridge.commit_transaction = original  # type: ignore[method-assign]
             if carried_out:
                 await original(ops, timeout_s)
-            bridge.drop("test")
+            bridge.drop_server_connection("test")
             raise Unanswered("test")
 
-        bridge.transaction = lossy  # type: ignore[method-assign]
+        bridge.commit_transaction = lossy  # type: ignore[method-assign]
 
     async def catch_up(self) -> None:
         """Make earlier writes visible: the admin client's server may be a follower that has not applied them yet."""

@@ -17,7 +17,7 @@ from interop_auth import SECRET
 from polling import until
 from pyspark_apps import environment, spark_home
 
-from sparkd.config.values import token_key
+from sparkd.config.values import parse_token_key
 from sparkd.http.security.auth import sign
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth, TlsFiles
@@ -43,7 +43,7 @@ def setting(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     with LocalCluster(directory / "cluster", environ=daemons, web_tls=tls, properties=auth | ROTATION, **shape) as cluster:
         token = directory / "token"
         token.touch(0o600)
-        token.write_text(sign({"sub": "airflow", "role": "operator"}, token_key(cluster.token_key_file.read_text().strip())))
+        token.write_text(sign({"sub": "airflow", "role": "operator"}, parse_token_key(cluster.token_key_file.read_text().strip())))
         environ = environment(home, directory / "conf", auth)
         environ |= {"SPARKD_MASTERS": ",".join(f"{host}:{port}" for host, port in cluster.rest), "SPARKD_TOKEN_FILE": str(token)}
         environ |= {"SPARKD_CA_FILE": str(ca.file) if ca else "", "PATH": f"{Path(sys.executable).parent}:{home}/bin:{os.environ['PATH']}"}

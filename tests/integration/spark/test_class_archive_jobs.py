@@ -103,8 +103,8 @@ def test_java_rejects_an_archive_silently(installed: dict[str, str], tmp_path: P
 @pytest.mark.parametrize("truncated", [False, True])
 def test_a_damaged_archive_is_ignored_and_needs_a_build(installed: dict[str, str], tmp_path: Path, truncated: bool) -> None:
     built_with = (f"{installed['JAVA_HOME']}/bin/java", installed["SPARK_HOME"], f"{installed['SPARK_HOME']}/conf")
-    assert archive_build.is_usable(*built_with)
-    archive = class_archive.path_for(*built_with)
+    assert archive_build.has_usable_archive(*built_with)
+    archive = class_archive.archive_path(*built_with)
     intact = archive.rename(archive.with_suffix(".intact"))
     try:
         with Path(shutil.copyfile(intact, archive)).open("r+b") as file:
@@ -114,6 +114,6 @@ def test_a_damaged_archive_is_ignored_and_needs_a_build(installed: dict[str, str
             else:
                 file.write(b"\xff" * 4096)
         assert "/spark-core_" in submit_source(installed, tmp_path, "")
-        assert not archive_build.is_usable(*built_with)
+        assert not archive_build.has_usable_archive(*built_with)
     finally:
         intact.replace(archive)

@@ -16,13 +16,13 @@ from polling import until
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import udf_properties
 from sparkd.up import LocalCluster, free_ports
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
 
-TOKEN = settings.token("only-for-tests")
+TOKEN = settings.derive_client_token("only-for-tests")
 SERVER_NAME = "spark.conf.get('spark.app.name')"
 #: This query leaves cached data and shuffle files on the executors.
 QUERY = "sorted(row[1] for row in spark.range(0, 100, 1, 4).cache().selectExpr('id % 2 as k', 'id').groupBy('k').sum('id').collect())"
@@ -50,7 +50,7 @@ def spark_defaults(cluster: LocalCluster) -> dict[str, str]:
     """Return the deployment's defaults for UDFs, and for decommissioning, because they change how an idle executor stops."""
     leaving = yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text())["cluster_leaving_properties"]
     small = {"spark.executor.memory": "512m", "spark.ui.enabled": "false", "spark.sql.shuffle.partitions": "2"}
-    return {"spark.master": cluster.master_url, **small, **written(leaving | udf_properties([]))}
+    return {"spark.master": cluster.master_url, **small, **flatten_properties(leaving | udf_properties([]))}
 
 
 def start_balancer(processes: Processes, hosts: list[dict[str, Any]], secure: bool) -> Path:
@@ -70,7 +70,7 @@ def start_balancer(processes: Processes, hosts: list[dict[str, Any]], secure: bo
 def test_an_idle_server_releases_its_executors_and_a_killed_server_exits(cluster: LocalCluster, processes: Processes) -> None:
     host, master = host_variables("a", secure=False), cluster.client()
     server = processes.server(host, spark_defaults(cluster))
-    until(lambda: not probe.problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
+    until(lambda: not probe.find_readiness_problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
     (application,) = master.applications()
     assert application["name"] == settings.application_name("a")
     assert any("queue adhoc" in sentence for sentence in master.explain(application["id"]))
@@ -97,7 +97,7 @@ def test_a_secure_address_fails_over_once_and_requires_the_token(cluster: LocalC
     wrong_file.write_text(f"{probe.TOKEN_VARIABLE}=wrong\n")
 
     def problem(host: dict[str, Any], file: object = token_file) -> str:
-        return str(probe.problem("127.0.0.1", host["spark_connect_port"], str(ca.file), str(file)))
+        return str(probe.find_readiness_problem("127.0.0.1", host["spark_connect_port"], str(ca.file), str(file)))
 
     for host in hosts:
         processes.haproxy(
@@ -108,7 +108,7 @@ def test_a_secure_address_fails_over_once_and_requires_the_token(cluster: LocalC
     until(lambda: not any(map(problem, hosts)), MARGIN_S, processes.logs)
     assert "No authentication token" in problem(hosts[0], "")
     assert "Invalid authentication token" in problem(hosts[0], wrong_file)
-    assert probe.problem("127.0.0.1", hosts[0]["spark_connect_port"])
+    assert probe.find_readiness_problem("127.0.0.1", hosts[0]["spark_connect_port"])
 
     bundle = start_balancer(processes, hosts, secure=True)
     old = processes.client("old", bundle)

@@ -108,7 +108,7 @@ def start_server(processes: Processes, name: str, defaults: dict[str, str]) -> P
     """Start a server, and return the directory of a client bundle for it."""
     host = host_variables(name, secure=False) | {"spark_connect_memory": "1500m"}
     processes.server(host, defaults)
-    until(lambda: not probe.problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
+    until(lambda: not probe.find_readiness_problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
     bundle = processes.directory / name
     (bundle / "connect.sh").write_text(f"export SPARK_REMOTE=sc://127.0.0.1:{host['spark_connect_port']}\n")
     return bundle
@@ -120,7 +120,7 @@ def team(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("JAVA_TOOL_OPTIONS", JAVA)
         home = install(directory, {"spark_version": request.param, "spark_connectors": connectors})
-    installed = files.properties((directory / "conf/spark-defaults.conf").read_text())
+    installed = files.parse_properties((directory / "conf/spark-defaults.conf").read_text())
     defaults = {key: value for key, value in installed.items() if key.startswith("spark.sql.")}
     defaults |= PROPERTIES | {"spark.sql.catalog.lake.warehouse": f"{directory}/iceberg"}
     with Processes(home, directory) as processes:

@@ -17,14 +17,14 @@ from computed_defaults import portable_defaults
 from inventories import CLUSTER_VARIABLES
 from spark_programs import MARGIN_S, home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import issued_token
+from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import reuse_or_issue_token
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from sparkd.config.precedence import PORTABLE_FILE
-from sparkd.config.users import line
+from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User
-from sparkd.shared.connectors import configured
+from sparkd.shared.connectors import add_connector_properties
 from sparkd.up import LocalCluster
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
@@ -65,14 +65,16 @@ def cluster(tmp_path: Path, python: Path) -> Iterator[LocalCluster]:
     """A cluster whose defaults name the classes of two connectors that its Spark 3.5 lacks."""
     users = tmp_path / "users"
     users.touch(0o600)
-    users.write_text(f"{line(ALICE)}\n")
+    users.write_text(f"{format_user_line(ALICE)}\n")
     (tmp_path / "events").mkdir()
     defaults = portable_defaults(2, 8, spark_shuffle_service=False)
     for name in ("master-1", "worker-1"):
         conf = tmp_path / "cluster" / name / "conf"
         conf.mkdir(parents=True)
-        (conf / PORTABLE_FILE).write_text(spark_properties(defaults))
-    properties = configured(defaults, ["delta", "s3"]) | written(spark_security.auth_properties("only-for-this-test-daemons", "gcm"))
+        (conf / PORTABLE_FILE).write_text(format_spark_properties(defaults))
+    properties = add_connector_properties(defaults, ["delta", "s3"]) | flatten_properties(
+        spark_security.auth_properties("only-for-this-test-daemons", "gcm")
+    )
     properties |= {"spark.eventLog.enabled": "true", "spark.eventLog.dir": str(tmp_path / "events")}
     properties |= {"spark.sparkd.separateUsers": "true", "spark.sparkd.web.usersFile": str(users)}
     properties["spark.sparkd.worker.sparkHomes"] = str(home_of("3.5"))
@@ -88,7 +90,7 @@ def test_spark_3_runs_a_pandas_udf_with_the_defaults_that_apply(cluster: LocalCl
     token = tmp_path / "token"
     token.touch(0o600)
     claims = {"sub": ALICE.name, "role": "submitter"}
-    token.write_text(issued_token("", cluster.token_key_file.read_text().strip(), claims, [], time.time(), ALICE))
+    token.write_text(reuse_or_issue_token("", cluster.token_key_file.read_text().strip(), claims, [], time.time(), ALICE))
     (tmp_path / "main.py").write_text(PROGRAM)
     command = [sys.executable, "-m", "sparkd.cli", "submit", "--masters={}:{}".format(*cluster.rest[0]), "--token-file", token]
     command += ["--follow", "--upload", "--spark-version", "3.5", "--py", "main.py"]

@@ -84,7 +84,7 @@ def hdfs(tmp_path_factory):
 def test_retried_and_overlapping_appends_keep_every_row_once(hdfs, tmp_path, line):
     (tmp_path / "job.py").write_text(PROGRAM)
     notices = tmp_path / "notices"
-    environ = writes_jar.add_to(environment(home_of(line), tmp_path / "conf"))
+    environ = writes_jar.add_to_class_path(environment(home_of(line), tmp_path / "conf"))
     environ |= {"SPARK_DRIVER_ID": "driver-1", "SPARKD_REPEATABLE": "1", "SPARKD_NOTICES_FILE": str(notices)}
     command = [home_of(line) / "bin/spark-submit", "--master", "local[4]", "--conf", "spark.ui.enabled=false"]
     command += ["--conf", "spark.sql.extensions=sparkd.writes.Checks", "job.py", f"{hdfs}/{line}"]

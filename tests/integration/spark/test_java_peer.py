@@ -14,8 +14,8 @@ from helper_files import HELPERS
 from java_described import described
 
 from sparkd.rpc.java.graph import Block, ClassData, ClassDesc, Field, JavaArray, JavaClass, JavaEnum, JavaObject, Node
-from sparkd.rpc.java.reader import read
-from sparkd.rpc.java.writer import write
+from sparkd.rpc.java.reader import deserialize
+from sparkd.rpc.java.writer import serialize
 
 SOURCE = HELPERS / "JavaPeer.java"
 
@@ -49,7 +49,7 @@ def java(mode: str, folder: Path) -> None:
 
 
 def boxed(desc: ClassDesc, value: object) -> JavaObject:
-    return JavaObject(desc, [ClassData() for _ in desc.chain()[1:]] + [ClassData({"value": value})])
+    return JavaObject(desc, [ClassData() for _ in desc.class_hierarchy()[1:]] + [ClassData({"value": value})])
 
 
 def listed(values: list[Node]) -> JavaObject:
@@ -125,32 +125,32 @@ def test_java_streams_are_read_and_rewritten_identically(javas: Path) -> None:
     streams = sorted(javas.glob("*.bin"))
     assert len(streams) == 15
     for path in streams:
-        graph = read(path.read_bytes())
+        graph = deserialize(path.read_bytes())
         if path.stem == "throwable":
-            assert (graph.name, graph.get("detailMessage")) == ("java.lang.IllegalStateException", "outer")
-            assert graph.get("cause").get("detailMessage") == "inner"
-            assert graph.get("stackTrace").values[0].get("methodName") == "main"
+            assert (graph.class_name, graph.get_field("detailMessage")) == ("java.lang.IllegalStateException", "outer")
+            assert graph.get_field("cause").get_field("detailMessage") == "inner"
+            assert graph.get_field("stackTrace").values[0].get_field("methodName") == "main"
         else:
             assert described(graph) == path.with_suffix(".txt").read_text("ascii"), path.stem
-        assert (write(graph) == path.read_bytes()) == (path.stem != "equal"), path.stem  # equal strings: see the writer
+        assert (serialize(graph) == path.read_bytes()) == (path.stem != "equal"), path.stem  # equal strings: see the writer
 
 
 def test_java_reads_and_rewrites_our_streams_identically(javas: Path, tmp_path: Path) -> None:
     mine = graphs() | {f"random{seed}": random_collections(Random(seed)) for seed in range(60)}  # noqa: S311
     for name, graph in mine.items():
-        (tmp_path / f"{name}.bin").write_bytes(write(graph))
-    equal = read((javas / "equal.bin").read_bytes())
-    (tmp_path / "equal.bin").write_bytes(write(equal))
+        (tmp_path / f"{name}.bin").write_bytes(serialize(graph))
+    equal = deserialize((javas / "equal.bin").read_bytes())
+    (tmp_path / "equal.bin").write_bytes(serialize(equal))
     less = JavaObject(ClassDesc("JavaPeer$Base", 11, 2, (Field("L", "text", TEXT),)), [ClassData({"text": "given"})])
-    (tmp_path / "less.bin").write_bytes(write(less))
+    (tmp_path / "less.bin").write_bytes(serialize(less))
     turned = ClassDesc("JavaPeer$Base", 11, 2, (Field("L", "text", TEXT),), ClassDesc("java.util.ArrayList", 1, 3))
-    (tmp_path / "wrong.bin").write_bytes(write(JavaObject(turned, [ClassData({}, [None]), ClassData({"text": None})])))
+    (tmp_path / "wrong.bin").write_bytes(serialize(JavaObject(turned, [ClassData({}, [None]), ClassData({"text": None})])))
 
     java("read", tmp_path)
 
     for name, graph in mine.items():
         assert (tmp_path / f"{name}.txt").read_text("ascii") == described(graph), name
-        assert (tmp_path / f"{name}.again").read_bytes() == write(graph), name
+        assert (tmp_path / f"{name}.again").read_bytes() == serialize(graph), name
     assert (tmp_path / "equal.txt").read_text("ascii") == described(equal)
     assert (tmp_path / "less.txt").read_text("ascii") == 'JavaPeer$Base{number=Integer:0,text="given",}'
     assert "InvalidClassException" in (tmp_path / "wrong.txt").read_text("ascii")

@@ -14,7 +14,7 @@ from spark_programs import MARGIN_S, home_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from sparkd.client import Client, request, wait_until_ended
 from sparkd.config.precedence import PORTABLE_FILE
-from sparkd.config.sources import property_file
+from sparkd.config.sources import read_spark_properties
 from sparkd.up import LocalCluster, free_ports
 
 #: The date is 2025-12-31 in UTC.
@@ -127,10 +127,10 @@ def test_a_connect_session_has_the_same_defaults(cluster, tmp_path):
     variables = {"inventory_hostname": "a", "cluster_address": "127.0.0.1", "cluster_secure": True, "spark_connect_local_port": port}
     variables |= {"spark_connect_memory": "600m", "spark_connect_cores": 1, "spark_connect_queue": "", "spark_connect_idle_timeout_s": 5}
     variables |= {"spark_connect_properties": {"spark.master": cluster.master_url}}
-    defaults, _ = property_file(str(next(cluster.directory.glob(f"*/conf/{PORTABLE_FILE}"))), {})
+    defaults, _ = read_spark_properties(str(next(cluster.directory.glob(f"*/conf/{PORTABLE_FILE}"))), {})
     (tmp_path / "connect.sh").write_text(f"export SPARK_REMOTE=sc://127.0.0.1:{port}\n")
     with Processes(home_of("4.3"), tmp_path) as processes:
         processes.server(variables, defaults)
-        until(lambda: not probe.problem("127.0.0.1", port), MARGIN_S, processes.logs)
+        until(lambda: not probe.find_readiness_problem("127.0.0.1", port), MARGIN_S, processes.logs)
         query = "SELECT CAST(to_date(timestamp_seconds(t)) AS STRING) FROM VALUES (1767222000) AS v(t)"
         assert processes.client("client", tmp_path).evaluate(f"spark.sql({query!r}).collect()[0][0]") == "2026-01-01"

@@ -18,7 +18,7 @@ from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from sparkd.config import files
 from sparkd.up import free_ports
 
@@ -56,7 +56,7 @@ def home(tmp_path_factory):
 
 @contextlib.contextmanager
 def running_cluster(directory, home, properties=None):
-    defaults = files.properties((home.parent / "conf/spark-defaults.conf").read_text())
+    defaults = files.parse_properties((home.parent / "conf/spark-defaults.conf").read_text())
     defaults = {key: value for key, value in defaults.items() if key.startswith("spark.hadoop.")} | (properties or {})
     environ = {**os.environ, **NO_METADATA, "SPARK_HOME": str(home)}
     with UnsharedCluster(directory, masters=1, workers=2, cores=CORES, recovery="none", environ=environ, properties=defaults) as cluster:
@@ -109,7 +109,7 @@ def test_a_retried_native_append_has_each_row_once(tmp_path, home):
 @pytest.mark.parametrize("has_service", [False, True], ids=["executors", "shuffle service"])
 def test_a_native_job_spills_and_recomputes_lost_shuffle_files(tmp_path, home, has_service):
     options = ["--native", "--conf", "spark.memory.offHeap.size=64m", "--total-executor-cores", "1"]
-    service = written(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
+    service = flatten_properties(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
     environ = {**os.environ, "SPARK_HOME": str(home)}
     if has_service:
         options += [word for key, value in service.items() for word in ("--conf", f"{key}={value}")]
@@ -150,7 +150,7 @@ def test_a_connect_server_with_the_property(tmp_path, home):
     query = f"SELECT sum(id) FROM parquet.`{tmp_path}/shared/ids`"  # noqa: S608
     with running_cluster(tmp_path, home) as cluster, Processes(home, tmp_path) as processes:
         processes.server(host, {"spark.master": cluster.master_url, "spark.executor.memory": "512m", "spark.ui.enabled": "false"})
-        until(lambda: not probe.problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
+        until(lambda: not probe.find_readiness_problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
         client = processes.client("client", tmp_path)
         assert client.evaluate(f"spark.range(100, numPartitions=1).write.parquet('{cluster.shared}/ids')") is None
         assert client.evaluate(f"spark.sql('{query}').first()[0]") == 4950

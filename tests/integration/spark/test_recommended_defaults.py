@@ -16,8 +16,8 @@ from pyspark_apps import JAVA, environment
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.job_defaults import HIDDEN_WARNINGS
-from sparkd.config.precedence import with_cluster_defaults
-from sparkd.core.memory_limits import limited_driver
+from sparkd.config.precedence import add_cluster_defaults
+from sparkd.core.memory_limits import driver_with_memory_limit
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes.launching import launch
 from sparkd.up import free_ports
@@ -135,8 +135,8 @@ def run_driver(directory, home, program, defaults, submitted):
     py4j = next(home.glob("python/lib/py4j-*.zip"))
     place = launch.LaunchContext("127.0.0.1", str(home), environment=environ, py4j=str(py4j), private=str(directory))
     submitted = submitted | interop_auth.properties(home)
-    description = limited_driver(with_cluster_defaults(DriverDescription("python", properties=submitted), defaults))
-    plan = launch.driver(ProcessRef("driver", "", 1), description, place, "job.py")
+    description = driver_with_memory_limit(add_cluster_defaults(DriverDescription("python", properties=submitted), defaults))
+    plan = launch.build_driver_launch(ProcessRef("driver", "", 1), description, place, "job.py")
     for name, text in {**plan.files, "job.py": program}.items():
         (directory / name).write_text(text)
     done = run(plan.argv, directory, plan.environment)

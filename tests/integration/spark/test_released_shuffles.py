@@ -13,7 +13,7 @@ from polling import until
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import shuffle_service_properties
-from sparkd.config.users import line
+from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User
 from sparkd.processes.disk import released_shuffles
 from sparkd.rpc.spark.auth_settings import auth_properties
@@ -71,7 +71,7 @@ def test_deleted_shuffle_files_cost_one_recomputation(tmp_path, scratch):
     home = home_of("4.3")
     users = tmp_path / "users"
     users.touch(0o600)
-    users.write_text(f"{line(ALICE)}\n")
+    users.write_text(f"{format_user_line(ALICE)}\n")
     with fake_launcher.serving() as launcher, shuffle_service(home, tmp_path) as port:
         properties = auth_properties(SparkAuth("only-for-this-test-daemons", "ctr")) | {
             "spark.sparkd.separateUsers": "true",
@@ -103,7 +103,7 @@ def test_deleted_shuffle_files_cost_one_recomputation(tmp_path, scratch):
                 for record in records():
                     os.utime(record, (long_ago_s, long_ago_s))
                 (scratch / "filler").write_bytes(bytes((DISK_MB * 2 // 3) << 20))
-                until(lambda: not records(), MARGIN_S, cluster.child("worker-1").tail)
+                until(lambda: not records(), MARGIN_S, cluster.child("worker-1").read_log_tail)
                 assert not list(scratch.rglob("shuffle_*"))
                 (tmp_path / f"continue-{EXECUTORS}").touch()
                 output, _ = job.communicate(timeout=MARGIN_S)

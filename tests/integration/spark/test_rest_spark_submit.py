@@ -21,7 +21,7 @@ from pyspark_apps import environment
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import APPLICATION_LOGGERS
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.states import MasterStatus
-from sparkd.http.server import RunningServers, start_master
+from sparkd.http.server import RunningServers, start_master_servers
 from sparkd.up import LocalCluster
 
 
@@ -38,7 +38,7 @@ class Served:
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever, daemon=True)
         self.thread.start()
-        self.running: RunningServers = asyncio.run_coroutine_threadsafe(start_master(daemon), self.loop).result(30)
+        self.running: RunningServers = asyncio.run_coroutine_threadsafe(start_master_servers(daemon), self.loop).result(30)
 
     @property
     def rest(self) -> str:
@@ -110,7 +110,7 @@ def test_submit_status_and_kill(spark_home: Path, tmp_path: Path, leader: Served
     leader.daemon.handle(report(driver_id, "RUNNING", 1))
     assert server_response(submit(spark_home, tmp_path, leader.rest, "--status", driver_id))["driverState"] == "RUNNING"
     assert "ERROR" not in submit(spark_home, tmp_path, leader.rest, "--kill", driver_id)
-    driver = leader.daemon.core.driver(driver_id)
+    driver = leader.daemon.core.find_driver(driver_id)
     assert driver is not None and driver.kill_requested
 
 

@@ -30,7 +30,7 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         variables = recipes(["S3"], s3) | {"spark_version": version}
         home = install(tmp_path, variables)
         locations = connectors.s3_locations(variables) | {"s3a://private/x": True}
-        found = Verification(Request(getpass.getuser(), str(home), f"{tmp_path}/conf", s3_locations=locations)).run()
+        found = Verification(Request(getpass.getuser(), str(home), f"{tmp_path}/conf", s3_locations=locations)).run_checks()
         assert [text.partition(": ")[0] for text in found.problems + found.warnings] == ["Spark cannot list s3a://private/x"]
         assert "No AWS Credentials" in found.problems[0]
         assert "Java's trust store" in found.problems[0]
@@ -38,7 +38,7 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
 
         s3.write("lake/data/job.py", (HELPERS / "s3_job.py").read_text())
         (tmp_path / "keys").write_text(block("S3", "properties", zip(("ACCESS_KEY", "SECRET_KEY"), s3.keys["ada"], strict=True)))
-        defaults = files.properties((tmp_path / "conf/spark-defaults.conf").read_text())
+        defaults = files.parse_properties((tmp_path / "conf/spark-defaults.conf").read_text())
         del defaults["spark.master"]
         environ = {**os.environ, **NO_METADATA, "SPARK_HOME": str(home)}
         with LocalCluster(
@@ -79,7 +79,7 @@ def test_the_hosts_check_reports_a_server_without_conditional_writes(tmp_path, v
     def verify(need):
         locations = {f"s3a://lake/{name}": False for name in ("obeys", "ignores", "rejects")}
         request = Request(getpass.getuser(), str(home), f"{tmp_path}/conf", s3_locations=locations, s3_conditional_writes=need)
-        return Verification(request).run()
+        return Verification(request).run_checks()
 
     with seaweedfs(tmp_path) as s3, relay(s3, break_condition) as endpoint:
         home = install(tmp_path, recipes(["S3"], s3) | {"spark_version": version, "spark_s3_endpoint": endpoint})

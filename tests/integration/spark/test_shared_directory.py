@@ -126,7 +126,7 @@ def test_two_client_mode_applications_with_their_own_jars_keep_all_rows(tmp_path
     own_jar = tmp_path / "own.jar"
     with zipfile.ZipFile(own_jar, "w") as jar:
         jar.writestr("own.txt", "")
-    environ = writes_jar.add_to(environment(home_of(line), tmp_path / "conf"))
+    environ = writes_jar.add_to_class_path(environment(home_of(line), tmp_path / "conf"))
     with cluster_of(tmp_path, line, workers=1) as cluster:
         command = [home_of(line) / "bin/spark-submit", "--master", cluster.master_url, "--total-executor-cores", "1", *OPTIONS]
         command += ["--jars", own_jar, "--driver-class-path", own_jar, HELPERS / "appends_job.py", cluster.shared / "table", tmp_path]

@@ -66,8 +66,8 @@ async def fetch(port: int, directory: Path, block: str, app: str = "bob", login:
         async with asyncio.timeout(MARGIN_S):
             await handshake.authenticate(client, reader, writer)
             ids, manager = text(app) + text(directory.name), text("org.apache.spark.shuffle.sort.SortShuffleManager")
-            await send(frames.request_frame(1, bytes([REGISTER_EXECUTOR]) + ids + one + text(directory) + one + manager))
-            stream = await send(frames.request_frame(2, bytes([OPEN_BLOCKS]) + ids + one + text(block)))
+            await send(frames.encode_request_frame(1, bytes([REGISTER_EXECUTOR]) + ids + one + text(directory) + one + manager))
+            stream = await send(frames.encode_request_frame(2, bytes([OPEN_BLOCKS]) + ids + one + text(block)))
             return await send(struct.pack(">qb8si", 21, CHUNK_REQUEST, stream[1:9], 0))
     finally:
         writer.close()

@@ -38,14 +38,14 @@ NAME = re.compile(r"spark(\.[A-Za-z]\w*)+\.?|SPARK_[A-Z_]+|zookeeper(\.[A-Za-z]\
 def constants(data: bytes) -> Iterator[tuple[str, str]]:
     """Yield ("", TEXT) for each string constant in a class, and (OBJECT, METHOD) for each configuration entry that it uses."""
     parser = classfile._Parser(data)
-    parser.skip(8)
-    parser.read_pool()
+    parser.skip_bytes(8)
+    parser.read_constant_pool()
     for tag, at in parser.pool:
         if tag == 8:
-            yield "", parser.utf8(struct.unpack_from(">H", data, at)[0])
+            yield "", parser.read_utf8_constant(struct.unpack_from(">H", data, at)[0])
         elif tag in (10, 11):
             owner, described = (parser.pool[index][1] for index in struct.unpack_from(">HH", data, at))
-            owned_by, named = (parser.utf8(struct.unpack_from(">H", data, where)[0]) for where in (owner, described))
+            owned_by, named = (parser.read_utf8_constant(struct.unpack_from(">H", data, where)[0]) for where in (owner, described))
             if owned_by.startswith(CONFIG):
                 yield owned_by.removeprefix(CONFIG), named
 

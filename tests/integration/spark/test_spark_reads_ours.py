@@ -71,7 +71,7 @@ def oldest() -> Path:
 def line_of(jars: Path) -> SparkVersion:
     """Return the Spark minor version of these jars."""
     core = next(jars.glob("spark-core_*.jar"))
-    line = LINES.named(".".join(core.stem.rpartition("-")[2].split(".")[:2]))
+    line = LINES.find_version_by_name(".".join(core.stem.rpartition("-")[2].split(".")[:2]))
     assert line, f"{core.name} is not a supported Spark version"
     return line
 
@@ -96,7 +96,7 @@ def ours(line: SparkVersion) -> dict[str, bytes]:
     for message in ALL:
         if not (isinstance(message, NEW) and line.name == "3.5"):
             found.setdefault(type(message).__name__, codec.encode(message, line))
-    opaque = codec.application(codec.encode(RegisterApplication(APPLICATION, MASTER), line), LINES).opaque
+    opaque = codec.decode_app_description(codec.encode(RegisterApplication(APPLICATION, MASTER), line), LINES).opaque
     assert opaque
     found["LaunchExecutor"] = codec.encode(LaunchExecutor("spark://127.0.0.1:7077", "app-1", 3, 0, opaque, 2, 512, RESOURCES), line)
     return found
@@ -200,8 +200,8 @@ def check_collections(jars: Path, scratch: Path) -> None:
     assert len(paths) > 40
     for path in paths:
         kind, _, size = path.stem.split("-")
-        node = reader.read(path.read_bytes())
-        found = list(scala.pairs(node, scala.Budget())) if kind == "map" else scala.sequence(node, scala.Budget())
+        node = reader.deserialize(path.read_bytes())
+        found = list(scala.read_map_entries(node, scala.Budget())) if kind == "map" else scala.read_sequence(node, scala.Budget())
         assert len(found) == int(size), path.stem
 
 

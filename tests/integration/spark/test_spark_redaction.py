@@ -16,9 +16,9 @@ from polling import until
 from pyspark_apps import environment, spark_home
 from spark_programs import MARGIN_S
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import add_redaction_pattern
 from sparkd.up import LocalCluster
 
 MARK = f"dummy{os.getpid()}x"
@@ -58,13 +58,13 @@ def test_secrets_stay_hidden(kind: str, tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(PROGRAM)
     # Only the worker can apply the rule to a driver, because these submissions do not carry it.
     settings = SUBMITTED | (
-        with_redaction(INVENTORY) if kind == "client" else {"spark.redaction.regex": INVENTORY["spark.redaction.regex"]}
+        add_redaction_pattern(INVENTORY) if kind == "client" else {"spark.redaction.regex": INVENTORY["spark.redaction.regex"]}
     )
     settings |= {"spark.eventLog.enabled": "true", "spark.eventLog.dir": f"file:{events}", "spark.eventLog.compress": "false"}
     settings |= {"spark.driver.memory": "512m", "spark.executor.memory": "512m", "spark.cores.max": "1", "spark.ui.enabled": "true"}
     if kind == "client":  # No worker starts this driver, and Spark's launcher puts its JVM options on the command line.
         del settings["spark.driver.extraJavaOptions"]
-    (tmp_path / "job.conf").write_text(spark_properties(settings))
+    (tmp_path / "job.conf").write_text(format_spark_properties(settings))
     program, jar = str(tmp_path / "program.py"), str(next((home / "jars").glob("spark-launcher_*.jar")))
     shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 1100, "recovery": "filesystem"}
     with LocalCluster(tmp_path / "cluster", environ={**os.environ, "SPARK_HOME": str(home), "LC_ALL": "C.UTF-8"}, **shape) as cluster:

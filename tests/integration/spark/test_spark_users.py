@@ -10,7 +10,7 @@ from polling import until
 from pyspark_apps import Application, spark_home
 from spark_programs import MARGIN_S
 
-from sparkd.config.users import line
+from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth
@@ -25,7 +25,7 @@ def test_each_users_application_survives_a_leader_kill_until_the_user_is_removed
     """The restarted master has no connection to the driver, so it must authenticate with the owner's secret."""
     home, users = spark_home(tmp_path), tmp_path / "users"
     users.touch(0o600)
-    users.write_text(f"{line(ALICE)}\n{line(BOB)}\n")
+    users.write_text(f"{format_user_line(ALICE)}\n{format_user_line(BOB)}\n")
     shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 1100, "recovery": "filesystem", "tokens": True}
     with fake_launcher.serving() as launcher:
         properties = auth_properties(SparkAuth("only-for-this-test-daemons")) | {"spark.sparkd.separateUsers": "true"}
@@ -49,7 +49,7 @@ def run(home: Path, directory: Path, cluster: LocalCluster, user: User, users: P
         running = (user.name, "RUNNING")
         until(lambda: running in [(row["user"], row["state"]) for row in cluster.client().applications()], MARGIN_S, application.output)
         assert application.do("total", timeout_s=MARGIN_S) == 499_500
-        users.write_text(users.read_text().replace(line(user), f"{user.name}::removed"))
+        users.write_text(users.read_text().replace(format_user_line(user), f"{user.name}::removed"))
         until(lambda: f"the user {user.name} was removed" in application.log.read_text(), MARGIN_S, application.output)
     finally:
         application.kill()

@@ -18,9 +18,9 @@ from polling import is_running, until
 from pyspark_apps import Application
 from spark_programs import LINES, page, python_home
 
-from sparkd.config.files import argument_file
-from sparkd.processes.control_dir import where
-from sparkd.processes.disk.scratch import directories
+from sparkd.config.files import split_argument_file
+from sparkd.processes.control_dir import find_layout
+from sparkd.processes.disk.scratch import recorded_directories
 from sparkd.processes.launching import java
 from sparkd.rpc.spark.messages import Command
 from sparkd.up import Shape
@@ -105,15 +105,15 @@ def test_the_command_line_is_the_one_that_sparks_worker_builds(home: Path, tmp_p
         check=False,
     )
     assert done.returncode == 0, done.stderr
-    argv, files = java.command_line(command, 512, str(home), environ | own, "/private")
+    argv, files = java.build_command_line(command, 512, str(home), environ | own, "/private")
     expected = done.stdout.splitlines()
     assert argv == [*(word for word in expected if not word.startswith("-D")), "@/private/java.options", "Main"]
-    assert argument_file(files["java.options"]) == [word for word in expected if word.startswith("-D")]
+    assert split_argument_file(files["java.options"]) == [word for word in expected if word.startswith("-D")]
 
 
 def started(cluster: LocalCluster, application: str, executor: int) -> dict[str, int]:
     """Return the PIDs of an executor and its shim, or an empty dict if it has not started."""
-    found = list((where(cluster.work_dir("worker-1")).runs / application / f"e{executor}").glob("*/started.json"))
+    found = list((find_layout(cluster.work_dir("worker-1")).runs_dir / application / f"e{executor}").glob("*/started.json"))
     return json.loads(found[0].read_text()) if found else {}
 
 
@@ -127,7 +127,7 @@ def test_executors_survive_their_worker_and_exit_with_their_shim(home: Path, clu
         shims = [started(cluster, app_id, number) for number in (0, 1)]
         assert len(before) >= 1 and all(is_running(each["pid"]) for each in shims)
         assert not any(b"s3cret" in Path(f"/proc/{each['pid']}/cmdline").read_bytes() for each in shims)
-        scratch = directories(where(cluster.work_dir("worker-1")), app_id)
+        scratch = recorded_directories(find_layout(cluster.work_dir("worker-1")), app_id)
         assert [path.parent for path in scratch if path.is_dir()] == [scratch_dir(cluster.directory / "worker-1")]
 
         # Kill the worker during a job. spark.task.maxFailures is 1, so any failed task would fail the job.
@@ -177,13 +177,13 @@ def test_spark_exits_when_the_connection_to_its_shim_closes(home: Path, tmp_path
 
             def verified() -> bool:
                 for fd, _ in poll.poll(100):
-                    watched.ready(fd, poll)
+                    watched.handle_readable_socket(fd, poll)
                 return bool(watched.verified)
 
             until(verified, MARGIN_S, lambda: (tmp_path / "log").read_text())
             assert process.poll() is None
             for fd in list(watched.peers):
-                watched.close(fd, poll)
+                watched.disconnect_peer(fd, poll)
             assert process.wait(60) != 0
         finally:
             with contextlib.suppress(ProcessLookupError):  # The JVM leaves its Python child running.

@@ -22,7 +22,7 @@ import pytest
 from sparkd import up
 from sparkd.client.proxy import Proxy, serve
 from sparkd.client.rest import Token
-from sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
 from sparkd.up import LocalCluster
 
 pytestmark = pytest.mark.gate
@@ -223,7 +223,7 @@ def test_python_program_gets_the_same_settings_as_from_spark_submit(submitter: S
     assert submitter.finished(output) == (2, 600, False)
     found, reference = submitter.report("python-sparkd"), submitter.report("python-spark")
     # The worker adds the redaction pattern, and moves the -D option to a private file.
-    assert found.pop(REDACTION_KEY) == redaction_pattern({})
+    assert found.pop(REDACTION_KEY) == build_redaction_pattern({})
     key = "spark.driver.extraJavaOptions"
     found[key] = re.sub(r"@\S+/java\.options\S+", '-Dtest.option="two words"', found[key])
     assert found == reference

@@ -17,9 +17,9 @@ import pytest
 from spark_programs import home_of
 
 from sparkd.rpc.suid import homes, tables
-from sparkd.rpc.suid.__main__ import lookup
+from sparkd.rpc.suid.__main__ import inspect_classes_in_jvm
 from sparkd.rpc.suid.classfile import parse
-from sparkd.rpc.suid.compute import Find, Unresolved, class_info
+from sparkd.rpc.suid.compute import Find, Unresolved, compute_class_info
 from sparkd.rpc.suid.lines import SparkVersions
 
 ROOT = Path(__file__).parents[3]
@@ -40,13 +40,13 @@ def home() -> Path:
 
 def differences(names: list[str], find: Find, class_path: list[Path]) -> tuple[int, dict[str, object]]:
     """Return the number of serializable classes that match Java, and the mismatches. Classes with a missing superclass are skipped."""
-    java = lookup(names, class_path)
+    java = inspect_classes_in_jvm(names, class_path)
     alike, others = 0, dict[str, object]()
     for name in names:
         cls = find(name)
         assert cls
         try:
-            mine = class_info(cls, find, tables.platform())
+            mine = compute_class_info(cls, find, tables.load_jdk_table())
         except Unresolved:
             continue
         if name in java and java[name] == mine:
@@ -71,33 +71,33 @@ def test_classes_compiled_here(tmp_path: Path) -> None:
 
 def test_a_sample_of_sparks_classes_matches_java(home: Path) -> None:
     with contextlib.ExitStack() as stack:
-        jars = [stack.enter_context(zipfile.ZipFile(path)) for path in homes.jars(home, homes.releases(home)[0])]
+        jars = [stack.enter_context(zipfile.ZipFile(path)) for path in homes.find_protocol_jars(home, homes.find_spark_releases(home)[0])]
         classes = homes.JarClasses(jars)
         names = [name for name in sorted(classes.index) if not name.startswith("META-INF")][::SLICE]
-        alike, others = differences(names, classes.find, sorted(home.glob("jars/*.jar")))
+        alike, others = differences(names, classes.find_class, sorted(home.glob("jars/*.jar")))
     assert not others and alike > len(names) / 5
 
 
 def test_the_table_of_a_spark_home_matches_java(home: Path, tmp_path: Path) -> None:
-    table = homes.table_of(home, tmp_path)
-    java = lookup(sorted(table.classes), sorted(home.glob("jars/*.jar")))
+    table = homes.load_class_table(home, tmp_path)
+    java = inspect_classes_in_jvm(sorted(table.classes), sorted(home.glob("jars/*.jar")))
     assert dict(table.classes) == java
-    assert not set(lookup(sorted(table.absent), sorted(home.glob("jars/*.jar")))) & {*filter(None, java)}
-    if table.line in tables.SHIPPED and table.release == tables.shipped(table.line).release:
-        assert tables.shipped(table.line).same_classes(table)
-        assert table.line in [line.name for line in SparkVersions([home], tmp_path).all()]
+    assert not set(inspect_classes_in_jvm(sorted(table.absent), sorted(home.glob("jars/*.jar")))) & {*filter(None, java)}
+    if table.line in tables.SHIPPED and table.release == tables.load_bundled_table(table.line).release:
+        assert tables.load_bundled_table(table.line).has_same_classes(table)
+        assert table.line in [line.name for line in SparkVersions([home], tmp_path).all_versions()]
 
 
 def test_the_platform_table_matches_java() -> None:
-    shipped = tables.platform()
-    for name, info in lookup(sorted(shipped.classes)).items():
+    shipped = tables.load_jdk_table()
+    for name, info in inspect_classes_in_jvm(sorted(shipped.classes)).items():
         mine = shipped.classes[name]
         assert info and (info.suid, info.flags, info.superclass) == (mine.suid, mine.flags, mine.superclass), name
 
 
 def test_the_generator_writes_the_shipped_table(home: Path) -> None:
-    release = homes.releases(home)[0]
-    if release.line not in tables.SHIPPED or tables.shipped(release.line).release != release.release:
+    release = homes.find_spark_releases(home)[0]
+    if release.line not in tables.SHIPPED or tables.load_bundled_table(release.line).release != release.release:
         pytest.skip(f"no table was made from Spark {release.release}")
     made = subprocess.run(
         [sys.executable, "-m", "sparkd.rpc.suid", str(home)],

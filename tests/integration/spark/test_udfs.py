@@ -14,7 +14,7 @@ from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import build_launcher_script
 
 PROGRAM = """\
 import importlib.util, sys
@@ -35,7 +35,7 @@ print("pandas", rows.select(pandas_udf(lambda x: x.add(1), "long")("id")).first(
 def test_a_plain_udf_needs_no_packages_and_a_pandas_udf_uses_the_launcher(tmp_path: Path) -> None:
     home, script, program = home_of("4.3"), tmp_path / "python3", tmp_path / "program.py"
     venv.create(tmp_path / "bare", symlinks=True)
-    script.write_text(launcher(str(client_python())))
+    script.write_text(build_launcher_script(str(client_python())))
     script.chmod(0o755)
     program.write_text(PROGRAM)
     shape = {"masters": 1, "workers": 1, "cores": 1, "memory_mb": 1100, "recovery": "filesystem"}
@@ -44,7 +44,7 @@ def test_a_plain_udf_needs_no_packages_and_a_pandas_udf_uses_the_launcher(tmp_pa
         variables = {"cluster_master_url": cluster.master_url, "cluster_leaving_properties": {}, "spark_worker_timeout_s": 60}
         variables |= {"spark_shuffle_service": False, "client_spark_defaults": {"spark.executor.memory": "512m", "spark.ui.enabled": False}}
         variables |= {"spark_warehouse_dir": ""}
-        environ = environment(home, tmp_path / "conf", settings.properties(variables, "", has_key_store=False))
+        environ = environment(home, tmp_path / "conf", settings.build_spark_properties(variables, "", has_key_store=False))
         environ |= {"PYSPARK_DRIVER_PYTHON": str(client_python()), "PYSPARK_PYTHON": str(tmp_path / "bare/bin/python3")}
         command = [home / "bin/spark-submit", program, script]
         done = subprocess.run(command, env=environ, cwd=tmp_path, capture_output=True, text=True, timeout=MARGIN_S)

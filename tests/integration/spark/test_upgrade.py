@@ -14,7 +14,7 @@ from cluster_helpers import leading
 from polling import is_running, until
 from pyspark_apps import Application, spark_home
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import find_processes_using_versions
 from sparkd.up import LocalCluster
 
 pytestmark = pytest.mark.gate
@@ -84,7 +84,7 @@ def test_applications_survive_a_spark_upgrade_and_rollback(cluster: LocalCluster
         assert (busy.end(job)["tasks"], busy.do("words")["is"]) == (8, 400)
         assert idle.do("words") == {"a": 600, "rose": 600, "is": 400}
         assert idle.do("steady", 1, 0)["executors"] == [executor]
-        assert [user for user in users(str(current.parent), "spark-", str(current)) if user["linked"]] == []
+        assert [user for user in find_processes_using_versions(str(current.parent), "spark-", str(current)) if user["linked"]] == []
 
         os.kill(backend_of(str(idle.started["id"]), current), 9)
         until(lambda: not is_running(executor), 20, lambda: "the executor is still running")
@@ -112,5 +112,5 @@ def version_of(application: str, current: Path) -> str:
 
 def executor_of(application: str, current: Path) -> dict[str, object]:
     """Return the application's one executor."""
-    (found,) = (user for user in users(str(current.parent), "spark-") if user["application"] == application)
+    (found,) = (user for user in find_processes_using_versions(str(current.parent), "spark-") if user["application"] == application)
     return found

@@ -16,8 +16,8 @@ from certificates import Authority
 from spark_programs import MARGIN_S
 
 from sparkd import cli
-from sparkd.config.users import line
-from sparkd.config.values import token_key
+from sparkd.config.users import format_user_line
+from sparkd.config.values import parse_token_key
 from sparkd.core.ownership import Role, User
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth, TlsFiles
@@ -105,7 +105,7 @@ def test_a_viewer_checks_a_secure_cluster_with_separate_users(tmp_path: Path, zo
     ca = Authority(tmp_path, days=300)
     users = tmp_path / "users"
     users.touch(0o600)
-    users.write_text(line(User("alice", Role.SUBMITTER, account="nobody", secret="only-for-this-test-alice")) + "\n")
+    users.write_text(format_user_line(User("alice", Role.SUBMITTER, account="nobody", secret="only-for-this-test-alice")) + "\n")
     token = tmp_path / "token"
     token.touch(0o600)
     options = [f"--ca-file={ca.file}", f"--token-file={token}"]
@@ -125,7 +125,7 @@ def test_a_viewer_checks_a_secure_cluster_with_separate_users(tmp_path: Path, zo
             environ={**os.environ, "SPARK_HA_JARS": str(zookeeper_jars)},
         ) as cluster,
     ):
-        key = token_key(cluster.token_key_file.read_text().strip())
+        key = parse_token_key(cluster.token_key_file.read_text().strip())
         token.write_text(sign({"sub": "probes", "role": "viewer"}, key))
         expect(cluster, [], *options)
         output = expect(cluster, ["certificate_expires"] * 4, *options, "--expiry-warning=350d")

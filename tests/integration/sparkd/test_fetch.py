@@ -18,7 +18,7 @@ from secure_web import SecureWeb
 from sparkd import cli
 from sparkd.client import fetching, request
 from sparkd.client.rest import Token
-from sparkd.config.values import token_key
+from sparkd.config.values import parse_token_key
 from sparkd.http.security.auth import sign
 from sparkd.processes import job_files
 from sparkd.processes.disk import staged_files_sweep
@@ -170,7 +170,7 @@ def test_a_transfer_of_changing_files_fails_and_leaves_nothing(sparkd, cluster, 
 def test_a_viewer_cannot_fetch_from_the_leader_or_the_worker(sparkd, cluster):
     driver, client = driver_of(sparkd(*job("echo 1 >out"))), cluster.client()
     client.driver(driver)
-    viewer = Token(sign({"sub": "vera", "role": "viewer"}, token_key(cluster.token_key_file.read_text().strip()))).header()
+    viewer = Token(sign({"sub": "vera", "role": "viewer"}, parse_token_key(cluster.token_key_file.read_text().strip()))).header()
     paths = (f"/sparkd/v1/drivers/{driver}{rest}" for rest in ("", "/files", "/files?path=out"))
     assert [request(client.leader, "GET", path, None, viewer, tls=client.tls).status for path in paths] == [200, 403, 403]
     client.tls.context.load_cert_chain(cluster.shape.web_tls.key_file)  # The reverse proxy presents this certificate for a viewer.

@@ -123,9 +123,9 @@ def test_only_a_job_with_a_disconnect_timeout_stops_without_masters_and_runs_aga
 def test_the_worker_tracks_fetches_and_explains_deleted_files(sparkd, cluster):
     driver = driver_of(sparkd("submit --wait --output out", "echo 1 >out; echo log; exit 1", code=1))
     logs = cluster.work_dir("worker-1") / driver / "1"
-    assert working_files.has_unfetched(logs)
+    assert working_files.has_unfetched_outputs(logs)
     sparkd(f"fetch {driver} out")
-    until(lambda: not working_files.has_unfetched(logs), 60, "the record of the fetch")
+    until(lambda: not working_files.has_unfetched_outputs(logs), 60, "the record of the fetch")
     until((cluster.work_dir("worker-1") / ".sparkd/run" / driver / "d1" / staged_files_sweep.DONE).exists)
     retention._remove_working_files(logs, "")
     assert "disk was nearly full" in sparkd(f"fetch {driver} out --overwrite", code=1).err

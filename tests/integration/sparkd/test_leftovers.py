@@ -22,7 +22,7 @@ from wheels import wheel
 
 from sparkd.processes.disk import staged_files, staged_files_sweep, trees
 from sparkd.processes.files import read_json
-from sparkd.processes.runs import Started, session
+from sparkd.processes.runs import Started, find_session_pids
 from sparkd.up import LocalCluster, Shape
 
 LIMIT = 1 << 20
@@ -97,7 +97,7 @@ def kill_runs(cluster, pattern):
     pids = []
     for path in cluster.work_dir("worker-1").glob(f".sparkd/run/{pattern}/*/started.json"):
         started = Started(**read_json(path))
-        pids += [started.keeper_pid, *session(started)]
+        pids += [started.keeper_pid, *find_session_pids(started)]
     assert pids
     for number in (signal.SIGSTOP, signal.SIGKILL):
         for pid in pids:
@@ -109,7 +109,7 @@ def kill_runs(cluster, pattern):
 def sizes_without_logs(cluster):
     sizes = {}
     for root in (cluster.work_dir("worker-1"), scratch_dir(cluster.directory / "worker-1")):
-        sizes |= {str(path): found.st_size for path, found in trees.entries(root) if path.name not in ("stdout", "stderr")}
+        sizes |= {str(path): found.st_size for path, found in trees.walk_tree(root) if path.name not in ("stdout", "stderr")}
     return sizes
 
 

@@ -13,10 +13,10 @@ import fake_launcher
 from certificates import Authority
 from spark_programs import MARGIN_S
 
-from sparkd.config.users import line
-from sparkd.config.values import token_key
+from sparkd.config.users import format_user_line
+from sparkd.config.values import parse_token_key
 from sparkd.core.ownership import Role, User
-from sparkd.core.user_tokens import KID_PREFIX, user_key
+from sparkd.core.user_tokens import KID_PREFIX, derive_user_signing_key
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth, TlsFiles
 from sparkd.up import LocalCluster
@@ -34,7 +34,7 @@ class Shell:
     """Runs `sparkd` with a user's token, and keeps all output."""
 
     def __init__(self, cluster: LocalCluster, directory: Path, user: User, ca_file: Path) -> None:
-        key = user_key(token_key(cluster.token_key_file.read_text().strip()), user)
+        key = derive_user_signing_key(parse_token_key(cluster.token_key_file.read_text().strip()), user)
         token = directory / f"{user.name}.token"
         token.touch(0o600)
         token.write_text(sign({"sub": user.name}, key, KID_PREFIX + user.name))
@@ -56,7 +56,7 @@ class Shell:
 def test_a_colleague_finds_reads_and_repeats_a_failed_night(tmp_path: Path) -> None:
     ca, users, data = Authority(tmp_path), tmp_path / "users", tmp_path / "input"
     users.touch(0o600)
-    users.write_text("".join(f"{line(user)}\n" for user in (CI, ADA, BOB)))
+    users.write_text("".join(f"{format_user_line(user)}\n" for user in (CI, ADA, BOB)))
     properties = auth_properties(SparkAuth("only-for-this-test-daemons"))
     properties |= {"spark.sparkd.separateUsers": "true", "spark.sparkd.web.usersFile": str(users)}
     shape = {"masters": 1, "workers": 1, "recovery": "filesystem", "tokens": True, "web_tls": TlsFiles(ca.file, ca.issue("web"))}

@@ -25,10 +25,10 @@ MARGIN_S = 400.0  # A JVM can start slowly on a loaded machine.
 
 def tls_options(directory: Path, ca: Authority, port: int) -> dict[str, str]:
     """Write the key stores as the role certificates does, and return the history server's TLS options."""
-    key, chain = pem.parse(ca.issue("host", client=False).read_text(), "host.pem")
+    key, chain = pem.parse_key_and_certificates(ca.issue("host", client=False).read_text(), "host.pem")
     assert key is not None
-    (directory / "host.p12").write_bytes(pem.Identity(key, tuple(chain)).key_store("changeit"))
-    (directory / "ca.p12").write_bytes(pem.trust_store([ca.certificate], "changeit"))
+    (directory / "host.p12").write_bytes(pem.Identity(key, tuple(chain)).to_java_key_store("changeit"))
+    (directory / "ca.p12").write_bytes(pem.build_java_trust_store([ca.certificate], "changeit"))
     variables = {
         "cluster_host_key_store": directory / "host.p12",
         "cluster_web_trust_store": directory / "ca.p12",
@@ -49,7 +49,7 @@ def test_only_a_client_with_a_certificate_is_served(tmp_path: Path) -> None:
 
     def get(path: str, key_file: Path | None) -> bytes:
         try:
-            return pages.request(f"127.0.0.1:{port}", path, 60, pages.PAGE_LIMIT, client_context(ca.file, key_file)).body
+            return pages.send_get_request(f"127.0.0.1:{port}", path, 60, pages.PAGE_LIMIT, client_context(ca.file, key_file)).body
         except pages.PageError:
             return b""
 

@@ -18,10 +18,10 @@ from playwright.sync_api import BrowserContext, Locator, Page, expect
 from schedule_world import World, time_of
 
 from sparkd import cli
-from sparkd.config.users import line
-from sparkd.config.values import token_key
+from sparkd.config.users import format_user_line
+from sparkd.config.values import parse_token_key
 from sparkd.core.ownership import Role, User
-from sparkd.core.user_tokens import KID_PREFIX, user_key
+from sparkd.core.user_tokens import KID_PREFIX, derive_user_signing_key
 from sparkd.http.ui import master_pages
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth, TlsFiles
@@ -37,7 +37,7 @@ CLIPPED = """() => [document.documentElement, ...document.querySelectorAll(".tab
 def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
     """A cluster with the schedule nightly, whose run of day 1 has failed."""
     with contextlib.closing(World(tmp_path, monkeypatch)) as world:
-        monkeypatch.setattr(master_pages, "wall_ms", lambda: int(1000 * world.now_s))
+        monkeypatch.setattr(master_pages, "unix_time_ms", lambda: int(1000 * world.now_s))
         world.start()
         world.deploy()
         world.at("02:00")
@@ -129,7 +129,7 @@ def test_a_submitter_sees_and_changes_nothing_of_another_user(browser: BrowserCo
     viewer = User("vera", Role.VIEWER, hashed)
     ca, users = Authority(tmp_path), tmp_path / "users"
     users.touch(0o600)
-    users.write_text("".join(f"{line(user)}\n" for user in (alice, bob, manager, viewer)))
+    users.write_text("".join(f"{format_user_line(user)}\n" for user in (alice, bob, manager, viewer)))
     properties = auth_properties(SparkAuth("only-for-this-test-daemons"))
     properties |= {"spark.sparkd.separateUsers": "true", "spark.sparkd.web.usersFile": str(users)}
     shape = {"masters": 1, "workers": 1, "recovery": "filesystem", "tokens": True, "web_tls": TlsFiles(ca.file, ca.issue("web"))}
@@ -144,7 +144,7 @@ def test_a_submitter_sees_and_changes_nothing_of_another_user(browser: BrowserCo
         def sparkd(user: User, command: str, *arguments: str) -> int:
             token = tmp_path / "token"
             token.touch(0o600)
-            key = user_key(token_key(cluster.token_key_file.read_text().strip()), user)
+            key = derive_user_signing_key(parse_token_key(cluster.token_key_file.read_text().strip()), user)
             token.write_text(sign({"sub": user.name}, key, KID_PREFIX + user.name))
             options = ["--masters", master["rest"], "--token-file", str(token), "--ca-file", str(ca.file)]
             return cli.run([*command.split(), *options, *arguments])

@@ -41,7 +41,7 @@ from sparkd.core.job_progress import JobProgress
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue
 from sparkd.http.log_relay import Tail
-from sparkd.http.server import start_master
+from sparkd.http.server import start_master_servers
 from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape
 
@@ -305,7 +305,7 @@ def test_another_site_cannot_kill(page: Page, loop: Loop) -> None:
 def secure_master(loop: Loop, tmp_path: Path) -> Iterator[tuple[http_fakes.FakeMaster, str]]:
     """A master with TLS and logins, and the URL of its web UI."""
     master = http_fakes.FakeMaster(SecureWeb(tmp_path).master())
-    running = loop.run(start_master(master))
+    running = loop.run(start_master_servers(master))
     yield master, f"https://127.0.0.1:{running.web_port}"
     loop.run(running.close())
 
@@ -513,7 +513,7 @@ def test_stderr_appears_when_a_slow_worker_responds(page: Page, loop: Loop, monk
         await responds.wait()
         return Tail("a frame\n" * 39 + "<b>ValueError</b>", "")
 
-    monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", slow_tail)
+    monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", slow_tail)
     harness = UiHarness()
     harness.worker("spark84")
     driver_id = harness.submit("false")

@@ -50,7 +50,7 @@ class Spark:
         self.installation = steps.Installation(getpass.getuser(), str(self.home), str(root / "conf"), shutil.which("java"))
 
     def prepare(self):
-        return steps.prepare(self.installation, self.warehouse)
+        return steps.prepare_catalog_schema(self.installation, self.warehouse)
 
     def run(self, program, *options):
         path = self.root / f"{secrets.token_hex(4)}.py"

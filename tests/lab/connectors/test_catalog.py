@@ -102,7 +102,7 @@ print(spark.table("plain").count(), spark.table("shop.orders").count())
 def test_delta_table_works_through_connect_with_spark_4_1(server, tmp_path):
     (port,) = free_ports(1)
     home = install(tmp_path, {"spark_version": "4.1.4", "spark_connectors": ["delta-connect"]})
-    defaults = files.properties((tmp_path / "conf/spark-defaults.conf").read_text())
+    defaults = files.parse_properties((tmp_path / "conf/spark-defaults.conf").read_text())
     defaults |= {"spark.master": "local[1]", "spark.eventLog.enabled": "false", "spark.sql.shuffle.partitions": "1"}
     host = {
         "inventory_hostname": "a",
@@ -122,7 +122,7 @@ def test_delta_table_works_through_connect_with_spark_4_1(server, tmp_path):
     )
     with Processes(home, tmp_path) as processes:
         processes.server(host, defaults)
-        until(lambda: not probe.problem("127.0.0.1", port), 300, processes.logs)
+        until(lambda: not probe.find_readiness_problem("127.0.0.1", port), 300, processes.logs)
         client = processes.client("client", tmp_path)
         table = f"__import__('delta.tables').tables.DeltaTable.forPath(spark, '{tmp_path}/numbers')"
         assert client.evaluate(f"spark.range(10).write.format('delta').save('{tmp_path}/numbers')") is None, processes.logs()

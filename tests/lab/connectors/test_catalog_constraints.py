@@ -63,7 +63,7 @@ class Catalog:
         self.spark = Spark(directory / "spark", version, {"spark_catalog_url": url, "spark_warehouse_dir": f"{directory}/warehouse"})
 
     def connect(self):
-        return steps.connect(self.spark.installation, settings.parse_url(self.url), PASSWORD)
+        return steps.open_jdbc_connection(self.spark.installation, settings.parse_url(self.url), PASSWORD)
 
     def deploy(self):
         """Run the catalog's tasks of site.yml."""

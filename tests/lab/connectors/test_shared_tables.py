@@ -17,10 +17,10 @@ from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security import PRIVATE_OUTPUT
 from sparkd.config import files
-from sparkd.config.portability import portable
+from sparkd.config.portability import select_portable_defaults
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar
@@ -88,7 +88,7 @@ class Host:
 
     def run_job(self, directory):
         """Run JOB as root on a cluster, whose executor is a separate process."""
-        defaults = files.properties((self.spark.root / "conf/spark-defaults.conf").read_text())
+        defaults = files.parse_properties((self.spark.root / "conf/spark-defaults.conf").read_text())
         del defaults["spark.master"]
         defaults["spark.eventLog.enabled"] = "false"
         environ = os.environ | {"SPARK_HOME": str(self.spark.home)}
@@ -96,7 +96,7 @@ class Host:
         os.umask(0o077)
         with UnsharedCluster(directory, **options) as cluster:
             for conf in cluster.directory.glob("*/conf"):
-                (conf / PORTABLE_FILE).write_text(spark_properties(portable(defaults)))
+                (conf / PORTABLE_FILE).write_text(format_spark_properties(select_portable_defaults(defaults)))
             submit(cluster, {"main.py": SESSION + JOB}, "--", str(self.elsewhere))
         os.umask(0o022)
 
@@ -104,7 +104,7 @@ class Host:
     def notebook(self, directory):
         """Run a Connect server with its own account, and yield a client."""
         (port,) = free_ports(1)
-        command = connect_settings.command(str(self.spark.home), f"{self.spark.root}/conf/spark-defaults.conf")
+        command = connect_settings.server_command(str(self.spark.home), f"{self.spark.root}/conf/spark-defaults.conf")
         command += ["--master", "local[1]", "--conf=spark.ui.enabled=false", "--conf=spark.eventLog.enabled=false"]
         command += ["--conf=spark.connect.grpc.binding.address=127.0.0.1", f"--conf=spark.connect.grpc.binding.port={port}"]
         command += ["--conf=spark.databricks.delta.snapshotPartitions=1"]
@@ -112,7 +112,7 @@ class Host:
         (directory / "connect.sh").write_text(script)
         with Processes(self.spark.home, directory) as processes:
             processes._start("server", [*self.as_account("spark-connect"), *command], env=client_environment(self.spark.home))
-            until(lambda: not probe.problem("127.0.0.1", port), 300, processes.logs)
+            until(lambda: not probe.find_readiness_problem("127.0.0.1", port), 300, processes.logs)
             yield processes.client("client", directory)
 
 

@@ -50,7 +50,7 @@ class Spark:
     catalog: dict  # The properties of the recipe for one catalog.
 
     def cluster(self, directory, properties=(), **sizes):
-        defaults = files.properties((self.home.parent / "conf/spark-defaults.conf").read_text())
+        defaults = files.parse_properties((self.home.parent / "conf/spark-defaults.conf").read_text())
         del defaults["spark.master"]
         defaults["spark.eventLog.enabled"] = "false"
         defaults.update(properties)
@@ -72,7 +72,7 @@ def installations(tmp_path_factory):
     ):
         patch.setenv("JAVA_TOOL_OPTIONS", QUICK, prepend=" ")
         catalog_recipe = recipes(["One catalog"], s3, {"db.example.com": database})
-        catalog = catalog_settings.properties(catalog_recipe | {"spark_catalog_password": password})
+        catalog = catalog_settings.catalog_properties(catalog_recipe | {"spark_catalog_password": password})
 
         def get(version):
             if version not in installed:

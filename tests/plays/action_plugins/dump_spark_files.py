@@ -14,15 +14,15 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared 
 class ActionModule(spark_configuration.ActionModule):
     """Takes the argument `dest`."""
 
-    def put_files(self, files: Sequence[Mapping[str, Any]]) -> None:
+    def ensure_host_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Save the entries by path, and report all of them as changed."""
         self.result["paths"] = [entry["path"] for entry in files]
         Path(self._task.args["dest"]).write_text(json.dumps({entry["path"]: entry for entry in files}))
 
-    def _upload(self, source: Path, dest: str) -> None:
+    def _upload_file(self, source: Path, dest: str) -> None:
         """Upload only a test's own jars, because most tests keep the default spark_install_root, which is outside their directory."""
         if source.name != writes_jar.NAME:
-            super()._upload(source, dest)
+            super()._upload_file(source, dest)
 
-    def _ensure_users(self, files: Sequence[Mapping[str, Any]]) -> None:
+    def _sync_separate_users(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Do nothing, because a test must not create accounts on the controller."""

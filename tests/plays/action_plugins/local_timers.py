@@ -15,12 +15,12 @@ from ansible_collections.spark_ha.standalone.plugins.action import master_timers
 class ActionModule(master_timers.ActionModule):
     """Takes the argument `units`."""
 
-    def steps(self) -> None:
+    def run_steps(self) -> None:
         """Run the action on the temporary directory."""
         with patch.object(master_timers, "UNIT_DIRECTORY", self._task.args["units"]):
-            super().steps()
+            super().run_steps()
 
-    def put_files(self, files: Sequence[Mapping[str, Any]]) -> None:
+    def ensure_host_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Give the files to the current user."""
         account = {"owner": pwd.getpwuid(os.getuid()).pw_name, "group": grp.getgrgid(os.getgid()).gr_name}
-        super().put_files([{**entry, **account} for entry in files])
+        super().ensure_host_files([{**entry, **account} for entry in files])

@@ -34,8 +34,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.a
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.pem import CertificateError
 
 NOW = datetime.now(UTC)
-WEB = authority.generate("web", NOW)
-OTHER = authority.generate("other", NOW)
+WEB = authority.generate_ca("web", NOW)
+OTHER = authority.generate_ca("other", NOW)
 FILES = [
     layout.File("ca", "web", True),
     layout.File("master", "web", True, layout.MASTER_WEB),
@@ -45,7 +45,7 @@ FILES = [
 
 
 def named(*texts: str) -> list[names.Name]:
-    return names.required_names(texts, "names")
+    return names.parse_x509_names(texts, "names")
 
 
 def converge(
@@ -54,7 +54,7 @@ def converge(
     """Apply a plan to `disk`, and return the rewritten certificate files and the warnings."""
     request = dataclasses.replace(plan.Request("h", named("h.example.com", "192.0.2.1"), plan.Lifetime(100, 30), NOW, "pw"), **changes)
     installed = {path: plan.Installed(content.decode("latin-1"), has_key=True) for path, content in disk.items()}
-    planned = plan.plan(files, installed, {"web": ca}, request, "expiry")
+    planned = plan.plan_certificate_files(files, installed, {"web": ca}, request, "expiry")
     written = {entry.path: entry.content for entry in planned.entries if entry.content is not None}
     disk |= written
     return set(written) - {"expiry"}, planned.warnings
@@ -100,7 +100,7 @@ def company_ca(days: int = 1000) -> str:
             builder = builder.add_extension(x509.NameConstraints([x509.DNSName("example.com")], None), True)
         certificates.append(builder.sign(keys[0], hashes.SHA256()))
     text = keys[1].private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption())
-    return pem.certificates_pem(certificates) + text.decode()
+    return pem.certificates_to_pem(certificates) + text.decode()
 
 
 def test_only_keys_that_submitted_code_cannot_read_authenticate_a_client(tmp_path: Path) -> None:
@@ -108,13 +108,18 @@ def test_only_keys_that_submitted_code_cannot_read_authenticate_a_client(tmp_pat
     converge(disk)
     verdicts = {key: accepts(tmp_path, disk["ca"], disk["host"], "192.0.2.1", disk[key]) for key in ("master", "probe", "host")}
     assert verdicts == {"master": True, "probe": True, "host": False}
-    assert pkcs12.load_key_and_certificates(disk["store"], b"pw")[1] == pem.installed_certificates(disk["host"].decode())[0]
+    assert pkcs12.load_key_and_certificates(disk["store"], b"pw")[1] == pem.parse_installed_certificates(disk["host"].decode())[0]
 
 
 def application_key(ca: authority.Authority = WEB, **given: pem.Identity) -> bytes:
     """Return the content of a host's application_web file."""
     request = plan.Request("h", named("h.example.com"), plan.Lifetime(100, 30), NOW, "pw", named("localhost"), given)
-    return plan.plan([layout.File("key", "web", True, layout.APPLICATION_WEB)], {}, {"web": ca}, request, "").entries[0].content or b""
+    return (
+        plan.plan_certificate_files([layout.File("key", "web", True, layout.APPLICATION_WEB)], {}, {"web": ca}, request, "")
+        .entries[0]
+        .content
+        or b""
+    )
 
 
 def test_the_key_of_applications_is_valid_neither_for_a_host_nor_for_a_client(tmp_path: Path) -> None:
@@ -133,14 +138,19 @@ def test_the_key_that_jobs_could_read_is_replaced_once_when_they_get_their_own()
 
 
 def test_the_key_of_applications_has_no_name_if_the_ca_excludes_its_name() -> None:
-    assert names.names_of(pem.installed_certificates(application_key(authority.load(company_ca(), "ca")).decode())[0]) == []
+    assert (
+        names.subject_alternative_names(
+            pem.parse_installed_certificates(application_key(authority.parse_ca(company_ca(), "ca")).decode())[0]
+        )
+        == []
+    )
 
 
 @pytest.mark.parametrize("texts", [["h.example.com"], ["*.example.com"], ["spark-application", "other.example.com"], []])
 def test_a_provided_key_of_applications_must_not_name_a_host(texts: list[str]) -> None:
-    assert application_key(application_web=WEB.issue("a", [SERVER], named("apps.example.com"), NOW, timedelta(days=50)))
+    assert application_key(application_web=WEB.issue_certificate("a", [SERVER], named("apps.example.com"), NOW, timedelta(days=50)))
     with pytest.raises(CertificateError, match="impersonate a host"):
-        application_key(application_web=WEB.issue("a", [SERVER], named(*texts), NOW, timedelta(days=50)))
+        application_key(application_web=WEB.issue_certificate("a", [SERVER], named(*texts), NOW, timedelta(days=50)))
 
 
 @pytest.mark.parametrize(
@@ -176,15 +186,15 @@ def test_a_lost_store_and_a_damaged_file_are_replaced() -> None:
 
 def test_the_browsers_ca_is_valid_only_for_the_masters(tmp_path: Path) -> None:
     own = named("m1", "*.spark.example.com", "192.0.2.1")
-    anchor = pem.certificates_pem([WEB.restricted_to(own, NOW)]).encode()
-    assert accepts(tmp_path, anchor, WEB.issue("master_web m1", [SERVER], own, NOW, timedelta(1)).pem.encode(), "m1")
+    anchor = pem.certificates_to_pem([WEB.issue_name_constrained_root(own, NOW)]).encode()
+    assert accepts(tmp_path, anchor, WEB.issue_certificate("master_web m1", [SERVER], own, NOW, timedelta(1)).pem_text.encode(), "m1")
     for name in ("www.example.com", "192.0.2.2"):
-        assert not accepts(tmp_path, anchor, WEB.issue("x", [SERVER], named(name), NOW, timedelta(1)).pem.encode(), name)
+        assert not accepts(tmp_path, anchor, WEB.issue_certificate("x", [SERVER], named(name), NOW, timedelta(1)).pem_text.encode(), name)
 
 
 def test_the_browsers_ca_is_valid_only_for_tls_servers(tmp_path: Path) -> None:
-    anchor = pem.certificates_pem([WEB.restricted_to(named("m1"), NOW)]).encode()
-    master = WEB.issue("master_web m1", [SERVER, CLIENT], named("m1"), NOW, timedelta(1)).pem.encode()
+    anchor = pem.certificates_to_pem([WEB.issue_name_constrained_root(named("m1"), NOW)]).encode()
+    master = WEB.issue_certificate("master_web m1", [SERVER, CLIENT], named("m1"), NOW, timedelta(1)).pem_text.encode()
     assert accepts(tmp_path, anchor, master, "m1")
     assert not accepts(tmp_path, anchor, master, "m1", client=master)
 
@@ -193,10 +203,10 @@ def test_only_the_zookeeper_server_gains_the_local_names() -> None:
     """A new name in a master's web certificate would violate the name constraints of every imported browser-ca.pem."""
     files = [*FILES, layout.File("server", "zookeeper", True, layout.ZOOKEEPER_SERVER)]
     request = plan.Request("192.0.2.1", named("192.0.2.1"), plan.Lifetime(100, 30), NOW, "pw")
-    before = plan.plan(files, {}, {"web": WEB, "zookeeper": OTHER}, request, "expiry").entries
+    before = plan.plan_certificate_files(files, {}, {"web": WEB, "zookeeper": OTHER}, request, "expiry").entries
     installed = {entry.path: plan.Installed(entry.content.decode("latin-1"), has_key=True) for entry in before}
     request = dataclasses.replace(request, local_names=named("fld-c"))
-    after = plan.plan(files, installed, {"web": WEB, "zookeeper": OTHER}, request, "expiry").entries
+    after = plan.plan_certificate_files(files, installed, {"web": WEB, "zookeeper": OTHER}, request, "expiry").entries
     (server,) = (entry for entry in after[:-1] if entry.content)
     assert server.path == "server" and "192.0.2.1, fld-c" in server.summary
 
@@ -206,13 +216,15 @@ def with_key(key: pem.PrivateKey) -> str:
     builder = x509.CertificateBuilder(WEB.certificates[0].subject, x509.Name.from_rfc4514_string("CN=h"), key.public_key(), 1)
     builder = builder.not_valid_before(NOW - timedelta(1)).not_valid_after(NOW + timedelta(90))
     builder = builder.add_extension(x509.SubjectAlternativeName(named("h")), False)
-    return pem.Identity(key, (builder.sign(WEB.key, hashes.SHA256()),)).pem
+    return pem.Identity(key, (builder.sign(WEB.key, hashes.SHA256()),)).pem_text
 
 
 def zookeeper_warnings(purposes: list[layout.Purpose], name: str, key: pem.PrivateKey) -> list[str]:
     files = [layout.File(purpose.name, "zookeeper", True, purpose) for purpose in purposes]
-    request = plan.Request("h", named("h"), plan.Lifetime(100, 30), NOW, "", provided=provided.parse_all({name: with_key(key)}))
-    return plan.plan(files, {}, {"zookeeper": WEB}, request, "expiry").warnings
+    request = plan.Request(
+        "h", named("h"), plan.Lifetime(100, 30), NOW, "", provided=provided.parse_provided_certificates({name: with_key(key)})
+    )
+    return plan.plan_certificate_files(files, {}, {"zookeeper": WEB}, request, "expiry").warnings
 
 
 @pytest.mark.parametrize("name", ["zookeeper_server", "probe_zookeeper"])
@@ -236,40 +248,40 @@ def test_an_ed25519_key_that_only_python_loads_is_a_warning(name: str) -> None:
 
 
 def test_a_constrained_intermediate_ca(tmp_path: Path) -> None:
-    ca, disk = authority.load(company_ca(), "ca"), {}
+    ca, disk = authority.parse_ca(company_ca(), "ca"), {}
     converge(disk, ca, optional_names=named("localhost"))
     assert not ca.is_generated
-    assert accepts(tmp_path, pem.certificates_pem(ca.signing_path[-1:]).encode(), disk["master"], "h.example.com", disk["probe"])
+    assert accepts(tmp_path, pem.certificates_to_pem(ca.signing_chain[-1:]).encode(), disk["master"], "h.example.com", disk["probe"])
     with pytest.raises(CertificateError, match=r"exclude h\.example\.org"):
         converge(disk, ca, names=named("h.example.org"))
 
 
 def test_an_expiring_ca_causes_a_warning_instead_of_endless_renewals() -> None:
-    ca, disk = authority.load(company_ca(days=10), "ca"), {}
+    ca, disk = authority.parse_ca(company_ca(days=10), "ca"), {}
     converge(disk, ca)
     rewritten, warnings = converge(disk, ca)
     assert not rewritten and "cannot renew" in warnings[0]
-    assert {entry["not_after"] for entry in json.loads(disk["expiry"])["certificates"]} == {int(ca.not_after.timestamp())}
+    assert {entry["not_after"] for entry in json.loads(disk["expiry"])["certificates"]} == {int(ca.expiry_time.timestamp())}
 
 
 def ready_made(usages: list[x509.ObjectIdentifier], name: str = "*.example.com", ca: authority.Authority = WEB, age: int = 0) -> str:
-    return ca.issue("x", usages, named(name), NOW - timedelta(days=age), timedelta(days=90)).pem
+    return ca.issue_certificate("x", usages, named(name), NOW - timedelta(days=age), timedelta(days=90)).pem_text
 
 
 def provide(disk: dict[str, bytes], **texts: str) -> set[str]:
     given = {"master_web": ready_made([SERVER, CLIENT]), "host_web": ready_made([SERVER]), **texts}
-    return converge(disk, authority.Authority(WEB.certificates), provided=provided.parse_all(given))[0]
+    return converge(disk, authority.Authority(WEB.certificates), provided=provided.parse_provided_certificates(given))[0]
 
 
 def test_provided_certificates_are_installed_once() -> None:
     disk: dict[str, bytes] = {}
     master, host = ready_made([SERVER, CLIENT]), ready_made([SERVER])
-    provide(disk, master_web=master, host_web=host.replace("\n", "\r\n") + pem.certificates_pem(WEB.certificates))
+    provide(disk, master_web=master, host_web=host.replace("\n", "\r\n") + pem.certificates_to_pem(WEB.certificates))
     assert [disk[name].decode() for name in ("master", "probe", "host")] == [master, master, host]
     assert not provide(disk, master_web=master, host_web=host)
 
 
-SHARED = WEB.issue("x", [SERVER, CLIENT], named("h.example.com"), NOW, timedelta(1))
+SHARED = WEB.issue_certificate("x", [SERVER, CLIENT], named("h.example.com"), NOW, timedelta(1))
 ENCRYPTED = SHARED.key.private_bytes(
     serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.BestAvailableEncryption(b"x")
 ).decode()
@@ -279,17 +291,17 @@ ENCRYPTED = SHARED.key.private_bytes(
     ("texts", "message"),
     [
         ({"host_web": ready_made([SERVER, CLIENT])}, "host_web is valid for client authentication"),
-        ({"host_web": SHARED.pem, "master_web": SHARED.pem}, "same private key"),
+        ({"host_web": SHARED.pem_text, "master_web": SHARED.pem_text}, "same private key"),
         ({"master_web": ready_made([SERVER])}, "master_web lacks the extended key usage clientAuth"),
         ({"host_web": ready_made([SERVER], "other.example.com")}, "not valid for this host's cluster_address"),
         ({"host_web": ready_made([SERVER], ca=OTHER)}, "does not trust"),
         ({"host_web": ready_made([SERVER], age=91)}, "is valid only from"),
-        ({"host_web": WEB.pem}, "is a CA certificate"),
+        ({"host_web": WEB.pem_text}, "is a CA certificate"),
         ({"host_web": ""}, "needs the certificate host_web"),
         ({"host_web": "/etc/ssl/host.pem"}, "contains no certificate"),
-        ({"host_web": pem.certificates_pem(SHARED.chain)}, "contains no private key"),
-        ({"host_web": pem.Identity(SHARED.key, WEB.certificates).pem}, "matches none"),
-        ({"host_web": ENCRYPTED + pem.certificates_pem(SHARED.chain)}, "has a passphrase"),
+        ({"host_web": pem.certificates_to_pem(SHARED.chain)}, "contains no private key"),
+        ({"host_web": pem.Identity(SHARED.key, WEB.certificates).pem_text}, "matches none"),
+        ({"host_web": ENCRYPTED + pem.certificates_to_pem(SHARED.chain)}, "has a passphrase"),
         ({"worker": "x"}, "unknown key 'worker'"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
@@ -301,30 +313,30 @@ def test_invalid_provided_certificates(texts: dict[str, str], message: str) -> N
 
 def test_a_ca_needs_its_root() -> None:
     with pytest.raises(CertificateError, match="lacks the issuer of 'CN=Intermediate'"):
-        authority.load(company_ca().split("-----END CERTIFICATE-----", 1)[1], "ca")
+        authority.parse_ca(company_ca().split("-----END CERTIFICATE-----", 1)[1], "ca")
 
 
 def master(name: str, ca: authority.Authority | None = None, **more: bool) -> selection.Host:
-    files: Mapping[str, Any] = {"stored": {"web": ca.pem}, "trusted": {"web": pem.certificates_pem(ca.certificates)}} if ca else {}
+    files: Mapping[str, Any] = {"stored": {"web": ca.pem_text}, "trusted": {"web": pem.certificates_to_pem(ca.certificates)}} if ca else {}
     return selection.Host(name, **files, **more)
 
 
 def select(*hosts: selection.Host, supplied: str = "", rotate: tuple[str, ...] = ()) -> str:
-    return selection.select("web", supplied, hosts, rotate, "spark", NOW)
+    return selection.select_or_generate_ca("web", supplied, hosts, rotate, "spark", NOW)
 
 
 def test_the_existing_ca_is_kept() -> None:
-    assert select(master("new"), master("down", reachable=False), master("a", WEB, running=True)) == WEB.pem
-    assert select(master("a"), master("b", WEB, in_run=False)) == WEB.pem
+    assert select(master("new"), master("down", reachable=False), master("a", WEB, running=True)) == WEB.pem_text
+    assert select(master("a"), master("b", WEB, in_run=False)) == WEB.pem_text
     with pytest.raises(pem.CertificateError, match="no record shows which is newer"):
         select(master("a", OTHER), master("b", WEB, in_run=False))
 
 
 def test_a_ca_is_replaced_only_while_the_cluster_is_stopped() -> None:
-    assert select(master("a", WEB), supplied=OTHER.pem) == OTHER.pem
-    assert select(master("a", WEB), rotate=("web_ca",)) != WEB.pem
+    assert select(master("a", WEB), supplied=OTHER.pem_text) == OTHER.pem_text
+    assert select(master("a", WEB), rotate=("web_ca",)) != WEB.pem_text
     with pytest.raises(CertificateError, match=r"services on a use the previous CA.*stop\.yml"):
-        select(master("a", WEB, running=True), supplied=OTHER.pem)
+        select(master("a", WEB, running=True), supplied=OTHER.pem_text)
 
 
 @pytest.mark.parametrize(
@@ -341,7 +353,7 @@ def test_with_separate_users_jobs_can_read_only_the_key_of_application_uis():
         def __missing__(self, name):
             return name
 
-    keys = [file for file in layout.files(OwnNames(spark_separate_users=True)) if file.purpose]
+    keys = [file for file in layout.host_certificate_files(OwnNames(spark_separate_users=True)) if file.purpose]
     assert {file.mode for file in keys} == {"0600", "0640"}
     for group, readable in (
         ("spark_jobs_group", "application_web"),
@@ -372,7 +384,7 @@ def test_a_shorter_validity_keeps_its_renewal_period(days: int) -> None:
 
 
 def test_a_ca_with_a_year_left_causes_no_warning() -> None:
-    assert not converge({}, lifetime=default_lifetime(), now=WEB.not_after - timedelta(days=365))[1]
+    assert not converge({}, lifetime=default_lifetime(), now=WEB.expiry_time - timedelta(days=365))[1]
 
 
 @pytest.mark.parametrize(("before", "after", "day"), [(730, 3650, 1), (3650, 730, 1), (3650, 730, 3000)])
@@ -388,10 +400,10 @@ def test_a_changed_validity_renews_the_certificates_once(before: int, after: int
 
 @pytest.mark.parametrize(("ca_days", "is_shortened"), [(500, False), (1000, True)])
 def test_a_ca_with_less_than_ten_years_limits_the_validity(ca_days: int, is_shortened: bool) -> None:
-    ca = authority.load(company_ca(days=ca_days), "ca")
+    ca = authority.parse_ca(company_ca(days=ca_days), "ca")
     disk: dict[str, bytes] = {}
     converge(disk, ca, lifetime=default_lifetime(3650))
-    assert x509.load_pem_x509_certificate(disk["master"]).not_valid_after_utc == ca.not_after
+    assert x509.load_pem_x509_certificate(disk["master"]).not_valid_after_utc == ca.expiry_time
     later = NOW + timedelta(days=200)
     assert converge(disk, ca, lifetime=default_lifetime(3650), now=later) == (set(), [])
     rewritten, _ = converge(disk, ca, lifetime=default_lifetime(730), now=later)

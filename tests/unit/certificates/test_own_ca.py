@@ -55,9 +55,9 @@ def test_the_zookeeper_probe_accepts_the_ca(ca: Authority, tmp_path: Path, monke
 
 
 def test_the_connect_probe_accepts_the_ca(ca: Authority, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(probe, "_call", lambda *_: None)
+    monkeypatch.setattr(probe, "_call_grpc_method", lambda *_: None)
     with serve(b"", server_context(ca.issue("server"))) as served:
-        assert probe.problem("127.0.0.1", served.port, str(ca.file), timeout_s=60) == ""
+        assert probe.find_readiness_problem("127.0.0.1", served.port, str(ca.file), timeout_s=60) == ""
 
 
 def test_only_one_module_uses_the_default_context() -> None:

@@ -27,20 +27,24 @@ WAREHOUSE = {"spark_warehouse_dir": "/mnt/warehouse", "spark_catalog_url": "none
 
 def test_a_secure_server_listens_only_on_loopback() -> None:
     host = {**PLAIN, "inventory_hostname": "a", "cluster_address": "a", "spark_connect_properties": {"spark.driver.memory": "8g"}}
-    plain, secure = (settings.properties({**host, **JAR, "cluster_secure": on}) for on in (False, True))
+    plain, secure = (settings.server_properties({**host, **JAR, "cluster_secure": on}) for on in (False, True))
     assert plain["spark.connect.grpc.binding.port"] == "15002" and "spark.connect.grpc.binding.address" not in plain
     assert (secure["spark.connect.grpc.binding.address"], secure["spark.connect.grpc.binding.port"]) == ("127.0.0.1", "15003")
     assert plain["spark.driver.memory"] == "8g" and settings.QUEUE not in plain
 
 
 def test_the_token_changes_with_sparks_secret_and_does_not_contain_it() -> None:
-    assert settings.token("first secret") == settings.token("first secret") != settings.token("second secret")
-    assert re.fullmatch("[0-9a-f]{64}", settings.token("first secret"))
+    assert (
+        settings.derive_client_token("first secret")
+        == settings.derive_client_token("first secret")
+        != settings.derive_client_token("second secret")
+    )
+    assert re.fullmatch("[0-9a-f]{64}", settings.derive_client_token("first secret"))
 
 
 def test_a_host_may_be_only_in_the_connect_group() -> None:
     found = inventory(WITH, WAREHOUSE | {"spark_daemons": "sparkd", "spark_queues": {"adhoc": {}}, "spark_connect_queue": "adhoc"})
-    assert not rules.check(found) and "edge" in found.spark_hosts()
+    assert not rules.run_inventory_checks(found) and "edge" in found.spark_hosts()
 
 
 def test_the_playbooks_run_the_role_of_every_service() -> None:
@@ -63,28 +67,34 @@ def test_the_playbooks_run_the_role_of_every_service() -> None:
     ],
 )
 def test_preflight_reports_an_unusable_setting(everyone: dict[str, Any], variable: str, fix: str) -> None:
-    found = one(list(connect.check(inventory(WITH, everyone))))
+    found = one(list(connect.check_inventory(inventory(WITH, everyone))))
     assert (found.hosts, found.variable) == (("edge",), variable) and fix in found.fix
-    assert not list(connect.check(inventory(LAB, everyone)))
+    assert not list(connect.check_inventory(inventory(LAB, everyone)))
 
 
 def test_the_loopback_port_is_reserved_only_on_a_secure_cluster() -> None:
     same = {**WAREHOUSE, "spark_connect_local_port": 15002}
-    assert not rules.check(inventory(WITH, same))
-    assert "spark_connect_port and spark_connect_local_port" in [found.variable for found in rules.check(inventory(WITH, same | SECURE))]
+    assert not rules.run_inventory_checks(inventory(WITH, same))
+    assert "spark_connect_port and spark_connect_local_port" in [
+        found.variable for found in rules.run_inventory_checks(inventory(WITH, same | SECURE))
+    ]
 
 
 @pytest.mark.parametrize(("installed", "has_jar", "rejected"), [("4.3.0", False, True), ("4.3.0", True, False), ("4.2.0", False, False)])
 def test_preflight_checks_the_jar_of_the_version_that_will_run(installed: str, has_jar: bool, rejected: bool) -> None:
     needs = {host: {"connect": host == "edge", "spark_version": "4.3.0"} for host in ("edge", "worker")}
     facts = {host: {"spark_installed": installed, "spark_has_connect": has_jar} for host in needs}
-    assert [found.hosts for found in connect.evaluate(needs, facts)] == [("edge",)] * rejected
+    assert [found.hosts for found in connect.check_connect_jar_installed(needs, facts)] == [("edge",)] * rejected
 
 
 def test_only_other_applications_block_a_security_switch() -> None:
     def problems(*apps: dict[str, str]) -> list[Any]:
         facts = {"m": sample_facts(master={"status": "ALIVE", "apps": apps}), "edge": sample_facts()}
-        return list(security_switch.check(security_switch.Switch("cluster_secure", "true", "Securing"), {}, facts, security_switch.Run()))
+        return list(
+            security_switch.check_switch_can_start(
+                security_switch.Switch("cluster_secure", "true", "Securing"), {}, facts, security_switch.Run()
+            )
+        )
 
     server = {"id": "app-0", "name": settings.application_name("edge"), "user": "spark"}
     assert not problems(server)
@@ -123,7 +133,7 @@ def test_an_open_port_is_not_a_ready_server(response: bytes) -> None:
 
         thread = threading.Thread(target=serve)
         thread.start()
-        assert "no response from 127.0.0.1" in probe.problem(*listener.getsockname())
+        assert "no response from 127.0.0.1" in probe.find_readiness_problem(*listener.getsockname())
         thread.join()
 
 
@@ -147,15 +157,15 @@ def test_the_watchdog_terminates_only_a_server_that_has_stopped_working(outcomes
             raise error
 
     if terminates:
-        assert probe.watch(check, lambda: None) == str(outcomes[-1])
+        assert probe.wait_until_sessions_rejected(check, lambda: None) == str(outcomes[-1])
     else:
         with pytest.raises(StopIteration):
-            probe.watch(check, lambda: None)
+            probe.wait_until_sessions_rejected(check, lambda: None)
 
 
 def test_the_cache_cleaner_is_added_to_the_users_jars_and_listeners():
     host = {**PLAIN, **JAR, "inventory_hostname": "a", "cluster_address": "a"}
     host |= {"spark_defaults": {"spark.jars": "/opt/my jars/a.jar"}, "spark_connect_properties": {"spark.extraListeners": "a.A, b.B"}}
-    properties = settings.properties(host)
+    properties = settings.server_properties(host)
     assert properties["spark.jars"] == "/opt/my jars/a.jar,/opt/cleaner.jar"
     assert properties["spark.extraListeners"] == "a.A,b.B,sparkha.CacheCleaner"

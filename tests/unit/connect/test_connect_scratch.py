@@ -9,7 +9,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 
 def scripts(root, disks, host="a", properties=None):
     variables = {"spark_local_dir": [str(root / disk) for disk in disks], "spark_tmp_dir": str(root)}
-    return scratch.scripts(host, variables, properties or {}, str(root / "spark.conf"))
+    return scratch.build_scratch_dir_scripts(host, variables, properties or {}, str(root / "spark.conf"))
 
 
 def run(script):

@@ -37,22 +37,22 @@ class Hosts:
         link.symlink_to(self.directory / f"sparkd-{release}-3.11-x86_64-{checksum}/bin/sparkd")
 
     def read(self, names=HOSTS):
-        return {host: record_file.read(self.directory / host) for host in names}
+        return {host: record_file.read_record(self.directory / host) for host in names}
 
     def deploy(self, variables=None, *, limit=HOSTS, down=(), groups=GROUPS, host_variables=None, release="0.6.0", partial=False):
         """Write the records as site.yml does. Preflight also probes the masters that --limit excludes."""
         self.now_s += 60
         names = [host for host in limit if host not in down]
         deployed = self.read({*names, *groups["spark_masters"]} - set(down))
-        expected = host_settings.digests(inventory(groups, variables, host_variables), release)
+        expected = host_settings.settings_digests_by_host(inventory(groups, variables, host_variables), release)
         run = changes.Run(release, expected, names, groups["spark_masters"], partial, self.now_s)
-        for host, record in changes.plan_records(run, deployed).items():
+        for host, record in changes.plan_deployment_records(run, deployed).items():
             self.create(host)
             template = "zookeeper/profile.sh.j2" if host == "z" else "profile.sh.j2"
             self.profile(host).write_text((ROOT / "templates" / template).read_text())
             if host != "z":
                 self.install_sparkd(host, release)
-            record_file.write(record, private=False, root=self.directory / host)
+            record_file.write_record(record, private=False, root=self.directory / host)
 
     def status(self, names=HOSTS):
         probed = [Host(name, frozenset({"spark_clients"}), {"deployment": state}) for name, state in self.read(names).items()]
@@ -181,7 +181,7 @@ def test_a_run_with_tags_records_its_change_but_no_earlier_change_or_release(hos
     [(["all"], ["notest", "status_run"], False), (["all"], ["sparkd_install"], True), (["spark_configure"], [], True)],
 )
 def test_tags_that_omit_files_make_a_run_partial(tags, skipped, partial):
-    assert changes.is_partial(tags, skipped) == partial
+    assert changes.is_partial_run(tags, skipped) == partial
 
 
 def test_the_status_shows_the_releases(hosts):
@@ -229,17 +229,17 @@ def test_the_record_of_a_later_release_may_have_more_fields(hosts, tmp_path):
 
 @pytest.mark.parametrize(("private", "mode"), [(True, 0o600), (False, 0o644)])
 def test_only_root_reads_a_private_record(hosts, tmp_path, private, mode):
-    record_file.write(hosts.read()["m1"]["record"], private, tmp_path / "w1")
+    record_file.write_record(hosts.read()["m1"]["record"], private, tmp_path / "w1")
     assert stat.S_IMODE((tmp_path / "w1" / record_file.FILE).stat().st_mode) == mode
 
 
 def test_an_older_checkout_is_rejected_unless_it_is_allowed(hosts):
     hosts.deploy(release="0.10.0", limit=["z"])
     hosts.install_sparkd("w1", "0.10.0")  # An interrupted upgrade has not written the record yet.
-    problem = one(list(releases.evaluate(hosts.read(), "0.9.0", allows_downgrade=False)))
+    problem = one(list(releases.check_downgrade(hosts.read(), "0.9.0", allows_downgrade=False)))
     assert (problem.hosts, problem.warning) == (("z", "w1"), False)
-    assert one(list(releases.evaluate(hosts.read(), "0.9.0", allows_downgrade=True))).warning
-    assert list(releases.evaluate(hosts.read(), "0.10.0", allows_downgrade=False)) == []
+    assert one(list(releases.check_downgrade(hosts.read(), "0.9.0", allows_downgrade=True))).warning
+    assert list(releases.check_downgrade(hosts.read(), "0.10.0", allows_downgrade=False)) == []
 
 
 def test_every_pattern_matches_a_variable():

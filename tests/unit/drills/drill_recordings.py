@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, lru_cache
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, Judged, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, Judged, evaluate_drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import Recorded, parse
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import Recorded, parse_recording
 
 TICK = 0.05
 #: The offset of the observer host's wall clock from its monotonic clock.
@@ -228,7 +228,7 @@ class Drill:
         return _parsed(json.dumps(self.plan), tuple((name, *lines) for name, lines in self.files.items()), json.dumps(self.before))
 
     def evaluate(self) -> Judged:
-        return judge(self.plan, self.recorded(), self.bounds, self.allowances)
+        return evaluate_drill(self.plan, self.recorded(), self.bounds, self.allowances)
 
     def facts(self) -> Facts:
         return Facts(self.plan, self.recorded(), self.bounds)
@@ -242,7 +242,7 @@ class Drill:
 @lru_cache(32)
 def _parsed(plan: str, files: tuple[tuple[str, ...], ...], before: str) -> Recorded:
     """Parse the recording once for all checks."""
-    recorded: Recorded = parse(json.loads(plan), {name: lines for name, *lines in files}, json.loads(before))
+    recorded: Recorded = parse_recording(json.loads(plan), {name: lines for name, *lines in files}, json.loads(before))
     return recorded
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import About, build
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import About, build_report
 
 
 def check(name: str = "max_failover_s", text: str = "without a leader", value: Any = 0.915, **more: Any) -> dict[str, Any]:
@@ -69,4 +69,4 @@ def made(
         "timeline": [{"at_s": 0.854, "where": "spark82", "event": "ALIVE", "kind": "master"}],
         **evaluated,
     }
-    return build(plan, about, reported, [] if refused else [fault], aborted, refused)
+    return build_report(plan, about, reported, [] if refused else [fault], aborted, refused)

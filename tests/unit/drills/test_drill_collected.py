@@ -25,45 +25,45 @@ def packed(data: bytes) -> str:
 
 
 def test_file_survives_a_round_trip() -> None:
-    assert b"".join(transfer.unpack(packed(b"a\nb\0"))) == b"a\nb\0"
-    assert b"".join(transfer.unpack(packed(b""))) == b""
+    assert b"".join(transfer.decompress_chunks(packed(b"a\nb\0"))) == b"a\nb\0"
+    assert b"".join(transfer.decompress_chunks(packed(b""))) == b""
     data = os.urandom(3 << 20) + bytes(5 << 20)
-    text, size, longer = transfer.pack(io.BytesIO(data), 1 << 30)
-    assert (b"".join(transfer.unpack(text)) == data, size, longer) == (True, 8 << 20, False)
-    assert max(map(len, transfer.unpack(text))) <= transfer.PIECE_BYTES
+    text, size, longer = transfer.compress_file(io.BytesIO(data), 1 << 30)
+    assert (b"".join(transfer.decompress_chunks(text)) == data, size, longer) == (True, 8 << 20, False)
+    assert max(map(len, transfer.decompress_chunks(text))) <= transfer.PIECE_BYTES
 
 
 @pytest.mark.parametrize(("limit", "kept", "longer"), [(0, 0, True), (999, 999, True), (1000, 1000, False), (1001, 1000, False)])
 def test_oversized_file_is_truncated_and_flagged(limit: int, kept: int, longer: bool, tmp_path: Path) -> None:
-    text, size, reported = transfer.pack(io.BytesIO(b"x" * 1000), limit)
-    assert (len(b"".join(transfer.unpack(text))), size, reported) == (kept, kept, longer)
+    text, size, reported = transfer.compress_file(io.BytesIO(b"x" * 1000), limit)
+    assert (len(b"".join(transfer.decompress_chunks(text))), size, reported) == (kept, kept, longer)
     (tmp_path / "observer.jsonl").write_bytes(b"x" * 1000)
-    assert module.read(str(tmp_path / "observer.jsonl"), limit) == (text, size, reported)
+    assert module.read_and_compress_file(str(tmp_path / "observer.jsonl"), limit) == (text, size, reported)
     (tmp_path / "link").symlink_to("observer.jsonl")
-    assert module.read(str(tmp_path / "link"), limit) is None
+    assert module.read_and_compress_file(str(tmp_path / "link"), limit) is None
 
 
 def test_a_host_cannot_fill_the_controller(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(transfer, "LIMIT_BYTES", 1000)
-    assert len(b"".join(transfer.unpack(packed(b"x" * 1000)))) == 1000
+    assert len(b"".join(transfer.decompress_chunks(packed(b"x" * 1000)))) == 1000
     with pytest.raises(transfer.TransferError, match="longer than 1000"):
-        list(transfer.unpack(packed(b"x" * 1001)))
+        list(transfer.decompress_chunks(packed(b"x" * 1001)))
 
 
 @pytest.mark.parametrize("text", ["no base64!", base64.b64encode(b"no zlib").decode(), packed(b"x" * 99)[:8], "", 5])
 def test_invalid_data_is_rejected(text: Any) -> None:
     with pytest.raises(transfer.TransferError, match="cannot be unpacked"):
-        list(transfer.unpack(text))
+        list(transfer.decompress_chunks(text))
 
 
 @pytest.mark.parametrize("name", ["", "../x", "a/b", ".hidden", "x" * 101, "a b"])
 def test_file_name_cannot_escape_its_directory(name: str) -> None:
     with pytest.raises(transfer.TransferError):
-        transfer.checked_name(name)
+        transfer.validate_file_name(name)
 
 
 def test_file_names_from_the_role_are_valid() -> None:
-    assert transfer.checked_name("ran-spark-82.example.org.jsonl") == "ran-spark-82.example.org.jsonl"
+    assert transfer.validate_file_name("ran-spark-82.example.org.jsonl") == "ran-spark-82.example.org.jsonl"
 
 
 def collects(directory: Path, answer: dict[str, Any]) -> dict[str, Any]:
@@ -100,5 +100,5 @@ def test_polling_lines_are_filtered_from_the_zookeeper_log(monkeypatch: pytest.M
     asked = b"now h zookeeper[1]: INFO [NIO-3] NIOServerCnxn: Processing srvr command from /10.0.0.1:43596\n"
     output = b"".join(b"line %d\n%s" % (number, 20 * asked) for number in range(2000))
     monkeypatch.setattr(subprocess, "run", lambda *_args, **_more: subprocess.CompletedProcess([], 0, output, b""))
-    kept = module.journal("zookeeper.service", 0.0).splitlines()
+    kept = module.read_unit_journal("zookeeper.service", 0.0).splitlines()
     assert kept == [b"line %d" % number for number in range(500, 2000)]

@@ -24,7 +24,7 @@ ORDER = DriverRequest("k-1", 1.5)
 def options(directory: Path, *given: str) -> argparse.Namespace:
     parser = argparse.ArgumentParser()
     drill_drivers.add_cluster_options(parser)
-    return drill_drivers.completed(parser.parse_args(["--run=/d/run.sh", f"--ran={directory}/ran", *given]))
+    return drill_drivers.fill_default_options(parser.parse_args(["--run=/d/run.sh", f"--ran={directory}/ran", *given]))
 
 
 def at_rest(directory: Path, **ports: int) -> Rest:
@@ -98,14 +98,14 @@ def test_unresponsive_master_is_skipped(tmp_path: Path) -> None:
 
 def test_token_is_signed_with_a_key(tmp_path: Path) -> None:
     key = b"k" * 32
-    head, claims, signature = drill_drivers.bearer(base64.urlsafe_b64encode(key).decode().rstrip("=")).split(".")
+    head, claims, signature = drill_drivers.make_bearer_token(base64.urlsafe_b64encode(key).decode().rstrip("=")).split(".")
 
     def decoded(part: str) -> bytes:
         return base64.urlsafe_b64decode(part + "=" * (-len(part) % 4))
 
     assert decoded(signature) == hmac.new(key, f"{head}.{claims}".encode(), hashlib.sha256).digest()
     assert json.loads(decoded(head))["alg"] == "HS256"
-    assert drill_drivers.bearer("a.b.c") == "a.b.c"
+    assert drill_drivers.make_bearer_token("a.b.c") == "a.b.c"
 
 
 # --- spark-submit --------------------------------------------------------------------------------------------------------
@@ -148,7 +148,7 @@ def test_spark_submit_without_a_result_has_an_unknown_outcome(
 ) -> None:
     if unknown and submit.endswith("sleep 60"):
         # Only these cases wait for the full timeout.
-        monkeypatch.setattr(drill_drivers.spark_submit, "__defaults__", (0.5,))
+        monkeypatch.setattr(drill_drivers.run_spark_submit, "__defaults__", (0.5,))
     leader = Cluster(1)
     with http(leader.reply) as a:
         outcome = by_rpc(tmp_path, submit, a=a).submit(ORDER, 0)
@@ -224,7 +224,7 @@ def test_options_override_the_cluster_file(tmp_path: Path) -> None:
     assert (given.daemons, given.page, given.memory, given.via, given.token_file) == ("apache", ["a=h:1"], "2g", "rpc", None)
     assert options(tmp_path, "--daemons=apache").memory == "256m"
     with pytest.raises(ValueError, match="--page is missing"):
-        drill_drivers.make_client(options(tmp_path, "--daemons=apache"))
+        drill_drivers.make_submission_client(options(tmp_path, "--daemons=apache"))
     file.write_text("{}\\n")
     with pytest.raises(ValueError, match="is not JSON"):
         options(tmp_path, f"--cluster={file}")

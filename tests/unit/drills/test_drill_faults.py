@@ -18,9 +18,9 @@ from drill_scenes import scene
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback_files import Store
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.steps import parse_steps
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal, plain
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal, step_to_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as steps_drivers
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import step_record
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import build_step_record
 from ansible_collections.spark_ha.standalone.plugins.modules import drill_fault
 
 Command = tuple[str, ...]
@@ -59,7 +59,7 @@ def elsewhere(command: Command, directory: Path) -> Command:
 
 def test_hold_down_rollback_is_idempotent(tmp_path: Path, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
     directory = tmp_path / "spark-worker.service.d"
-    fault = faults.hold_down(scene(), faults.WORKER, "b", "all")
+    fault = faults.build_kill_and_keep_down_fault(scene(), faults.WORKER, "b", "all")
     for command in fault.inject:
         assert run(*elsewhere(command, directory)).returncode == 0
     assert (directory / faults.DROP_IN).read_text() == "[Service]\nRestart=no\n"
@@ -75,26 +75,26 @@ def test_hold_down_rollback_is_idempotent(tmp_path: Path, run: Callable[..., sub
 def test_other_drop_ins_are_kept(tmp_path: Path, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
     (tmp_path / "unit.d").mkdir()
     (tmp_path / "unit.d" / "50-other.conf").write_text("[Service]\n")
-    for command in faults.hold_down(scene(), faults.MASTER, "b").undo:
+    for command in faults.build_kill_and_keep_down_fault(scene(), faults.MASTER, "b").undo:
         assert run(*elsewhere(command, tmp_path / "unit.d")).returncode == 0
     assert [file.name for file in (tmp_path / "unit.d").iterdir()] == ["50-other.conf"]
 
 
 def test_removed_unit_is_not_started(tmp_path: Path, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
-    start = faults.kill(scene(), faults.MASTER, "a").undo[-1]
+    start = faults.build_kill_fault(scene(), faults.MASTER, "a").undo[-1]
     assert run(*start, LOADED="not-found").returncode == 0
     assert len(noted(tmp_path)) == 1
     assert run(*start, FAILS="1").returncode == 1, "one that does not start is told"
 
 
 def test_hang_rollback_is_safe_without_a_paused_process(run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
-    wake = faults.hang(scene(), faults.MASTER, "a").undo[0]
+    wake = faults.build_hang_fault(scene(), faults.MASTER, "a").undo[0]
     assert run(*wake, FAILS="1").returncode == 0
 
 
 def test_watchdog_change_is_sent_as_the_main_process(tmp_path: Path, run: Callable[..., subprocess.CompletedProcess[str]]) -> None:
     """Without systemd, the test can only verify that nothing is sent for a unit without a process."""
-    off = faults.hang(scene(), faults.MASTER, "a", watched=False).inject[0]
+    off = faults.build_hang_fault(scene(), faults.MASTER, "a", watched=False).inject[0]
     assert run(sys.executable, *off[1:]).returncode == 0
     assert noted(tmp_path) == ["show --property=MainPID --value spark-master.service"]
 
@@ -106,7 +106,7 @@ def test_hang_fails_if_the_watchdog_stays_enabled(tmp_path: Path, after: str, co
     fake = tmp_path / "systemctl"
     fake.write_text(f'#!/bin/sh\ncase "$*" in *MainPID*) echo {os.getpid()} ;; *WatchdogUSec*) echo {after} ;; esac\n')
     fake.chmod(0o755)
-    fault = faults.hang(scene(), faults.MASTER, "a", watched=False)
+    fault = faults.build_hang_fault(scene(), faults.MASTER, "a", watched=False)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind(place)
         for command, wanted, sent in ((fault.inject[0], code, b"WATCHDOG_USEC=0"), (fault.undo[0], 0, b"WATCHDOG_USEC=20000000")):
@@ -141,7 +141,7 @@ def test_throttled_process_is_mostly_paused_and_finally_resumed(tmp_path: Path) 
         for name, does in fakes.items():
             (tmp_path / name).write_text(f"#!/bin/sh\n{does}\n")
             (tmp_path / name).chmod(0o755)
-        fault = faults.slow_down(scene(), faults.ZOOKEEPER, "a", 0.08, 0.02)
+        fault = faults.build_slowdown_fault(scene(), faults.ZOOKEEPER, "a", 0.08, 0.02)
         script = fault.inject[0][fault.inject[0].index("/bin/sh") :]
         path = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
         with subprocess.Popen(script, env=path) as squeezing:
@@ -164,9 +164,9 @@ def test_only_the_drivers_worker_is_killed(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     ran, mark = tmp_path / "ran.jsonl", f"drill-mark-{os.getpid()}"
     at = scene(settings={**scene().settings, "ran_file": str(ran)})
-    down = faults.hold_down(at, faults.WORKER, "b", "all")
-    guarded = steps_drivers._where_found(type(down)(**{**vars(down), "inject": (("touch", str(tmp_path / "hit")),)}))
-    asked = steps_drivers._found(at, "b", mark)
+    down = faults.build_kill_and_keep_down_fault(at, faults.WORKER, "b", "all")
+    guarded = steps_drivers._restrict_to_driver_host(type(down)(**{**vars(down), "inject": (("touch", str(tmp_path / "hit")),)}))
+    asked = steps_drivers._mark_driver_host_step(at, "b", mark)
 
     def run(command: Command) -> str:
         return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
@@ -204,18 +204,18 @@ def test_skipped_fault_is_not_recorded_as_injected(tmp_path: Path, prints: str, 
         reported.update(output)
         raise Answered
 
-    fault = faults.kill(scene(), faults.WORKER, "b")
-    params = {**plain(fault), "drill": "d", "inject": [["echo", faults.NOT_HERE], ["echo", prints]], "unit": "", "after_s": 60}
+    fault = faults.build_kill_fault(scene(), faults.WORKER, "b")
+    params = {**step_to_dict(fault), "drill": "d", "inject": [["echo", faults.NOT_HERE], ["echo", prints]], "unit": "", "after_s": 60}
     module = SimpleNamespace(params={**params, "timer": "process"}, check_mode=False, exit_json=answer)
-    timer: Any = SimpleNamespace(arm=lambda *_: None, disarm=lambda *_: None)
+    timer: Any = SimpleNamespace(start_rollback_timer=lambda *_: None, cancel_rollback_timer=lambda *_: None)
     with pytest.raises(Answered):
-        drill_fault.inject(module, Store(str(tmp_path / "drill")), timer)
+        drill_fault.inject_fault(module, Store(str(tmp_path / "drill")), timer)
     assert reported["changed"] and reported["hit"] is hit, "the last command injects the fault"
-    undone = plain(faults.undo(fault))
-    lines = [step_record(plain(fault), 1.0, 2.0, reported, ""), step_record(undone, 3.0, 4.0, {}, "")]
+    undone = step_to_dict(faults.build_rollback_step(fault))
+    lines = [build_step_record(step_to_dict(fault), 1.0, 2.0, reported, ""), build_step_record(undone, 3.0, 4.0, {}, "")]
     course = parse_steps(map(json.dumps, lines))
-    assert ([one.name for one in course.faults], len(course.undone)) == (([fault.name], 1) if hit else ([], 0))
-    assert [one.host for one in course.spared] == ([] if hit else ["b"])
+    assert ([one.name for one in course.injected_faults], len(course.successful_rollbacks)) == (([fault.name], 1) if hit else ([], 0))
+    assert [one.host for one in course.skipped_faults] == ([] if hit else ["b"])
 
 
 # --- the network ---
@@ -225,7 +225,7 @@ def rules(with_server: bool) -> dict[str, list[str]]:
     """The rules of each chain."""
     found: dict[str, list[str]] = {}
     chain = ""
-    for line in faults.partition(scene(), "a", with_server).inject[0][1].splitlines():
+    for line in faults.build_network_partition_fault(scene(), "a", with_server).inject[0][1].splitlines():
         if line.startswith("chain "):
             chain = line.split()[1]
             found[chain] = []
@@ -250,7 +250,7 @@ def test_observer_can_reach_a_partitioned_host() -> None:
 def test_observer_can_reach_a_custom_web_ui_port() -> None:
     ports = {**scene().settings["ports"], "master_pages": {"a": "8090", "b": "8080"}, "zookeeper": ["2181", "2182"]}
     settings = {**scene().settings, "ports": ports}
-    text = faults.partition(scene(settings=settings), "a", False).inject[0][1]
+    text = faults.build_network_partition_fault(scene(settings=settings), "a", False).inject[0][1]
     assert "tcp dport { 8090, 2181, 2182 } accept" in text and "8080" not in text
     assert "\ntcp sport { 2181, 2182 } drop\n" in text, "whichever server it would ask"
 
@@ -260,13 +260,13 @@ def test_partition_rollback_succeeds_without_nft(tmp_path: Path, works: str, end
     """A broken nft must not block all later drills, but a failure to delete the table is still an error."""
     (tmp_path / "nft").write_text(f"#!/bin/sh\n{works}\n")
     (tmp_path / "nft").chmod(0o755)
-    (undo,) = faults.partition(scene(), "a", False).undo
+    (undo,) = faults.build_network_partition_fault(scene(), "a", False).undo
     assert subprocess.run(undo, env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, check=False).returncode == ends
 
 
 def test_partition_allows_the_ssh_ports() -> None:
     settings = {**scene().settings, "ssh_ports": {"a": [22, 2222, 2022], "b": [22, 2200]}}
-    text = faults.partition(scene(settings=settings), "a", False).inject[0][1]
+    text = faults.build_network_partition_fault(scene(settings=settings), "a", False).inject[0][1]
     assert "\ntcp dport { 22, 2022, 2222 } accept\n" in text and "\ntcp sport { 22, 2022, 2222 } accept\n" in text
     assert "2200" not in text
 
@@ -285,21 +285,21 @@ def test_the_server_stays_in_the_ensemble_unless_it_is_cut_off_too() -> None:
 
 def test_partition_requires_ip_addresses() -> None:
     with pytest.raises(Refusal, match=r"address of b is 'x; drop'.*cluster_ip"):
-        faults.partition(scene(addresses={"a": "10.0.0.1", "b": "x; drop", "c": "10.0.0.3"}), "a", True)
+        faults.build_network_partition_fault(scene(addresses={"a": "10.0.0.1", "b": "x; drop", "c": "10.0.0.3"}), "a", True)
     with pytest.raises(Refusal, match="address of c is not known"):
-        faults.partition(scene(addresses={"a": "10.0.0.1", "b": "10.0.0.2"}), "a", True)
+        faults.build_network_partition_fault(scene(addresses={"a": "10.0.0.1", "b": "10.0.0.2"}), "a", True)
 
 
 def test_partition_supports_ipv6() -> None:
-    text = faults.partition(scene(addresses={"a": "fd00::1", "b": "10.0.0.2", "c": "fd00::3"}), "a", False).inject[0][1]
+    text = faults.build_network_partition_fault(scene(addresses={"a": "fd00::1", "b": "10.0.0.2", "c": "fd00::3"}), "a", False).inject[0][1]
     assert "ip6 saddr fd00::3 tcp dport { 8080, 2181 } accept" in text and text.count("ip6 saddr { fd00::3 } drop") == 1
     assert text.count("ip saddr { 10.0.0.2 } drop") == 1
 
 
 @pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("nft") or not shutil.which("unshare"), reason="needs root and nft")
 def test_partition_and_rollback_are_idempotent() -> None:
-    cut = faults.partition(scene(), "a", with_server=False)
-    silent = faults.power_cut("a").inject[0][3:]
+    cut = faults.build_network_partition_fault(scene(), "a", with_server=False)
+    silent = faults.build_power_cut_fault("a").inject[0][3:]
     undo = cut.undo[0]
     lines = [" ".join(f"'{word}'" for word in command) for command in (cut.inject[0], cut.inject[0], silent)]
     back = " ".join(f"'{word}'" for word in undo)
@@ -320,7 +320,9 @@ def test_full_disk_rejects_writes_and_is_restored(tmp_path: Path, run: Callable[
         directory.mkdir(mode=0o750)
         (directory / "kept").write_text("x" * 5000)
     at = scene()
-    fault = faults.disk_full(type(at)(**{**vars(at), "settings": {**at.settings, "master_directories": [str(log), str(state_)]}}), "a")
+    fault = faults.build_disk_full_fault(
+        type(at)(**{**vars(at), "settings": {**at.settings, "master_directories": [str(log), str(state_)]}}), "a"
+    )
     script = f"""
     "$@" || exit 3
     [ "$(wc -c <'{log}/kept')" = 5000 ] && [ "$(stat -c %a '{log}')" = 750 ] || exit 4
@@ -344,7 +346,7 @@ def test_disk_fault_fails_if_nothing_was_filled(tmp_path: Path, run: Callable[..
     (tmp_path / "mountpoint").chmod(0o755)
     (tmp_path / "log").mkdir()
     at = scene(settings={**scene().settings, "master_directories": [str(tmp_path / "none"), str(tmp_path / "log")]})
-    command = faults.disk_full(at, "a").inject[0]
+    command = faults.build_disk_full_fault(at, "a").inject[0]
     done = subprocess.run(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "no directory could be filled" in done.stderr and str(tmp_path / "none") in done.stderr
 
@@ -355,9 +357,9 @@ def test_data_loss_deletes_data_but_keeps_myid(tmp_path: Path) -> None:
     (tmp_path / "data/version-2/log.1").touch()
     (tmp_path / "data/myid").write_text("3\n")
     at = scene(settings={**scene().settings, "zookeeper_directories": [str(tmp_path / "data"), str(tmp_path / "none")]})
-    fault = faults.lose_data(at, "a")
+    fault = faults.build_zookeeper_data_loss_fault(at, "a")
     (tmp_path / "systemctl").write_text("#!/bin/sh\necho 0\n")
     (tmp_path / "systemctl").chmod(0o755)
     subprocess.run(fault.inject[-1], check=True, env={"PATH": f"{tmp_path}:/usr/bin:/bin"})
     assert [path.name for path in (tmp_path / "data").iterdir()] == ["myid"]
-    assert fault.undo == faults.hold_down(at, faults.ZOOKEEPER, "a").undo
+    assert fault.undo == faults.build_kill_and_keep_down_fault(at, faults.ZOOKEEPER, "a").undo

@@ -8,11 +8,11 @@ import pytest
 from drill_recordings import KILL, LEADS, Drill, ran
 from drill_scenes import ADDRESSES, SETTINGS, host, report, scene, single
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import recorded_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import measured_threshold_terms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, decide
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import effective_bounds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, build_plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import effective_thresholds
 from sparkd.rpc.server import MIN_SILENCE_S
 
 LEADER_DRILLS = ["leader_power_cut", "leader_power_cut_both", "leader_partition", "leader_partition_server"]
@@ -30,7 +30,7 @@ def equal_hosts(cores: int = 2, memory_mb: int = 4352) -> dict[str, Any]:
 
 
 def plan(drill: str, status: dict[str, Any]) -> Plan:
-    return decide(Request(drill, "example", True, shells=SHELLS, settings=SETTINGS, addresses=ADDRESSES, job_limits=True), status)
+    return build_plan(Request(drill, "example", True, shells=SHELLS, settings=SETTINGS, addresses=ADDRESSES, job_limits=True), status)
 
 
 @pytest.mark.parametrize("drill", [*LEADER_DRILLS, "worker_power_cut", "worker_power_cut_fetch", "worker_freeze"])
@@ -61,7 +61,7 @@ def test_the_leaders_host_stays_down_until_jobs_run_again(drill: str) -> None:
 def test_no_job_is_held_for_a_leader_without_a_worker(drill: str) -> None:
     planned = plan(drill, report(daemons="sparkd"))
     assert planned.steps[0]["do"] == "fault" and "lost_tasks" not in planned.checks
-    assert bounds(DRILLS[drill], "sparkd")["max_job_stall_s"] == 15
+    assert drill_thresholds(DRILLS[drill], "sparkd")["max_job_stall_s"] == 15
 
 
 @pytest.mark.parametrize(
@@ -77,21 +77,21 @@ def test_no_job_is_held_for_a_leader_without_a_worker(drill: str) -> None:
     ],
 )
 def test_thresholds_follow_from_the_timeouts_unless_overridden(drill: str, name: str, seconds: int) -> None:
-    thresholds = bounds(DRILLS[drill], "sparkd", loses_worker=True)
-    assert effective_bounds(thresholds, TIMEOUTS, {})[name] == seconds
-    assert effective_bounds(thresholds, TIMEOUTS, {f"drill_{name}": "1"})[name] == 1
+    thresholds = drill_thresholds(DRILLS[drill], "sparkd", loses_worker=True)
+    assert effective_thresholds(thresholds, TIMEOUTS, {})[name] == seconds
+    assert effective_thresholds(thresholds, TIMEOUTS, {f"drill_{name}": "1"})[name] == 1
 
 
 @pytest.mark.parametrize(("failover", "silence", "detection"), [(3, 5, 5), (9, 5, 9), (1, 1, MIN_SILENCE_S), (3, 15, 3 + 15)])
 def test_only_the_silence_timeout_overlaps_the_failover(failover: int, silence: int, detection: float) -> None:
     settings = TIMEOUTS | {"failover_s": failover, "silence_timeout_s": silence}
-    thresholds = bounds(DRILLS["leader_power_cut"], "sparkd", loses_worker=True)
-    assert effective_bounds(thresholds, settings, {})["max_lost_tasks_s"] == detection + 4
+    thresholds = drill_thresholds(DRILLS["leader_power_cut"], "sparkd", loses_worker=True)
+    assert effective_thresholds(thresholds, settings, {})["max_lost_tasks_s"] == detection + 4
 
 
 def test_the_failover_time_comes_from_the_recording() -> None:
     drill = Drill()
-    assert recorded_settings(drill.plan, drill.recorded())["failover_s"] == pytest.approx(LEADS - KILL, abs=0.1)
+    assert measured_threshold_terms(drill.plan, drill.recorded())["failover_s"] == pytest.approx(LEADS - KILL, abs=0.1)
 
 
 @pytest.mark.parametrize(("seconds", "value", "ok"), [([30, 36], 36, True), ([36, 41], 41, False), ([], None, False)])
@@ -108,7 +108,7 @@ def test_holding_a_job_does_not_count_as_a_stall(stage: str, stall: int) -> None
 
 
 def test_a_master_on_the_observer_host_cannot_reach_the_partitioned_server() -> None:
-    rules = faults.partition(scene(seat="b"), "a", with_server=True).inject[0][1]
+    rules = faults.build_network_partition_fault(scene(seat="b"), "a", with_server=True).inject[0][1]
     assert "8080" in rules and "2181" not in rules
 
 
@@ -123,4 +123,4 @@ def test_a_master_on_the_observer_host_cannot_reach_the_partitioned_server() -> 
 )
 def test_only_workers_with_slow_retries_are_restarted(drill: str, status: dict[str, Any], version: str, restarted: bool) -> None:
     request = Request(drill, "lab", True, settings={**SETTINGS, "spark_version": version})
-    assert decide(request, status).restart_workers == restarted
+    assert build_plan(request, status).restart_workers == restarted

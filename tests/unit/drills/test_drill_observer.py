@@ -13,10 +13,10 @@ from typing import Any
 import pytest
 from drill_servers import http, lines, tcp
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parse_history
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parse_poll_history
 
 import observer  # isort: skip - drill_servers sets sys.path.
-from drill_pages import Log, Pages, Watch, read_lines  # isort: skip
+from drill_pages import Log, Pages, Watch, read_json_lines  # isort: skip
 
 PAGE = {
     "status": "ALIVE",
@@ -43,7 +43,7 @@ def watch(out: Path, targets: list[str], looks: int) -> float:
     watching.start()
     try:
         while watching.is_alive():
-            asked = Counter(line.get("name") for line in read_lines(str(out)))
+            asked = Counter(line.get("name") for line in read_json_lines(str(out)))
             if all(asked[target.split("=")[1]] >= looks for target in targets):
                 break
             time.sleep(0.02)
@@ -58,7 +58,7 @@ def test_all_targets_are_polled_and_timeouts_are_recorded(tmp_path: Path) -> Non
     with http(lambda *_: (200, page())) as port, tcp(lambda asked: SRVR if asked == b"srvr" else b"?") as server:
         targets = [f"--master=a=127.0.0.1:{port}", "--master=b=127.0.0.1:9", f"--server=z=127.0.0.1:{server}", "--server=y=127.0.0.1:9"]
         most = watch(out, targets, 20)
-    history = parse_history(out.read_text().splitlines(), ["a", "b"])
+    history = parse_poll_history(out.read_text().splitlines(), ["a", "b"])
     assert 20 <= len(history.samples["a"]) <= most
     assert {sample.status for sample in history.samples["a"]} == {"ALIVE"}
     assert history.samples["a"][0].apps == {"app-1"}
@@ -75,11 +75,11 @@ def test_all_targets_are_polled_and_timeouts_are_recorded(tmp_path: Path) -> Non
 
 def test_cpu_pressure_is_recorded_if_available(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     waited = iter([1.0, 1.5, None])
-    monkeypatch.setattr(observer, "waited_s", lambda: next(waited))
+    monkeypatch.setattr(observer, "read_cpu_wait_s", lambda: next(waited))
     stop = threading.Event()
     monkeypatch.setattr(stop, "wait", lambda _: False)
     with (tmp_path / "log").open("w") as file:
-        observer.watch_cpus(Log(file), stop)
+        observer.record_cpu_pressure(Log(file), stop)
     assert [line["waited_s"] for line in lines(tmp_path / "log")] == [1.0, 1.5]
 
 
@@ -91,8 +91,8 @@ def test_drills_follow_a_driver_that_the_summary_omits() -> None:
         ).encode(),
     }
     with http(lambda _, path, __: (200, responses[path]) if path in responses else (503, b"")) as port:
-        assert observer.ask_master("127.0.0.1", port).get("drivers") == 100_000
-        assert Watch(Pages({"a": ("127.0.0.1", port)}), ["driver-9"], new_ids=False).look() == [("driver-9", "SUBMITTED")]
+        assert observer.query_master("127.0.0.1", port).get("drivers") == 100_000
+        assert Watch(Pages({"a": ("127.0.0.1", port)}), ["driver-9"], new_ids=False).poll_state_changes() == [("driver-9", "SUBMITTED")]
 
 
 def test_observer_exits_after_its_lifetime(tmp_path: Path) -> None:
@@ -102,10 +102,10 @@ def test_observer_exits_after_its_lifetime(tmp_path: Path) -> None:
 
 def test_server_that_is_not_serving_has_no_mode() -> None:
     with tcp(lambda _: b"This ZooKeeper instance is not currently serving requests\n") as port:
-        output = observer.ask_server("127.0.0.1", port)
+        output = observer.query_zookeeper_server("127.0.0.1", port)
     assert output["mode"] is None and "not currently serving" in output["error"]
     with tcp(lambda _: b"") as port:
-        assert observer.ask_server("127.0.0.1", port) == {"mode": None, "zxid": None, "error": "empty response"}
+        assert observer.query_zookeeper_server("127.0.0.1", port) == {"mode": None, "zxid": None, "error": "empty response"}
 
 
 def test_leader_is_queried_for_its_epoch() -> None:
@@ -118,26 +118,26 @@ def test_leader_is_queried_for_its_epoch() -> None:
 
     with http(reply) as port:
         state = "ALIVE"
-        assert observer.ask_master("127.0.0.1", port, epochs=True)["epoch"] == 7
-        assert "epoch" not in observer.ask_master("127.0.0.1", port)
+        assert observer.query_master("127.0.0.1", port, epochs=True)["epoch"] == 7
+        assert "epoch" not in observer.query_master("127.0.0.1", port)
         # The master may lose leadership between the two requests.
         healthy["status"] = "STANDBY"
-        assert observer.ask_master("127.0.0.1", port, epochs=True)["epoch"] is None
+        assert observer.query_master("127.0.0.1", port, epochs=True)["epoch"] is None
         state, asked[:] = "STANDBY", []
-        assert observer.ask_master("127.0.0.1", port, epochs=True)["epoch"] is None
+        assert observer.query_master("127.0.0.1", port, epochs=True)["epoch"] is None
         assert asked == ["/json/?summary=true"]
 
 
 @pytest.mark.parametrize("output", [(500, b"{}"), (200, b"no JSON"), (200, b"{}"), (200, b"[]"), None])
 def test_invalid_response_has_no_status(output: tuple[int, bytes] | None) -> None:
     with http(lambda *_: output) as port:
-        answer = observer.ask_master("127.0.0.1", port)
+        answer = observer.query_master("127.0.0.1", port)
     assert answer["status"] is None and answer["error"]
 
 
 def test_reads_are_bounded_in_size_and_time(monkeypatch: pytest.MonkeyPatch) -> None:
     with tcp(lambda _: b"x" * 200_000) as port:
-        assert "more than" in observer.ask_server("127.0.0.1", port)["error"]
+        assert "more than" in observer.query_zookeeper_server("127.0.0.1", port)["error"]
     monkeypatch.setattr(observer, "WHOLE_S", 0.2)
     # The socket timeout is not under test here.
     monkeypatch.setattr(observer, "TIMEOUT_S", 60.0)
@@ -149,12 +149,12 @@ def test_reads_are_bounded_in_size_and_time(monkeypatch: pytest.MonkeyPatch) -> 
             time.sleep(0.01)
 
     with tcp(trickle) as port:
-        assert "incomplete response" in observer.ask_master("127.0.0.1", port)["error"]
+        assert "incomplete response" in observer.query_master("127.0.0.1", port)["error"]
 
 
 def test_targets() -> None:
-    assert observer.target("a=h:1") == ("a", "h", 1)
-    assert observer.target("a=[::1]:1") == ("a", "::1", 1)
+    assert observer.parse_named_endpoint("a=h:1") == ("a", "h", 1)
+    assert observer.parse_named_endpoint("a=[::1]:1") == ("a", "::1", 1)
     for wrong in ("h:1", "a=h", "a=:1"):
         with pytest.raises(ValueError):
-            observer.target(wrong)
+            observer.parse_named_endpoint(wrong)

@@ -9,7 +9,13 @@ import pytest
 from drill_scenes import ADDRESSES, SETTINGS, host, report, single
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, confirm, decide, planned_actions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import (
+    Plan,
+    Request,
+    build_plan,
+    describe_planned_actions,
+    require_confirmation,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
 
 WISH = Request("leader_kill", "prod", lab=True, settings=SETTINGS, addresses=ADDRESSES)
@@ -20,18 +26,18 @@ def wish(drill: str, **more: Any) -> Request:
 
 
 def plan(drill: str, of: dict[str, Any], **more: Any) -> Plan:
-    return decide(wish(drill, **more), of)
+    return build_plan(wish(drill, **more), of)
 
 
 # --- Observer host ---
 
 
 def test_observer_host_is_preferably_not_a_master() -> None:
-    decided = decide(WISH, report())
+    decided = build_plan(WISH, report())
     assert (decided.victim, decided.seat, decided.load_cores) == ("a", "c", 2)
     with_client = report(hosts=[*report()["hosts"], host("d", "client")])
-    assert decide(WISH, with_client).seat == "d"
-    assert decide(WISH, report(hosts=[host("a", "master", "worker"), host("z", "zookeeper"), host("b", "master")])).seat == "b"
+    assert build_plan(WISH, with_client).seat == "d"
+    assert build_plan(WISH, report(hosts=[host("a", "master", "worker"), host("z", "zookeeper"), host("b", "master")])).seat == "b"
 
 
 def test_target_of_a_host_level_fault_is_not_the_observer_host() -> None:
@@ -66,12 +72,12 @@ def test_a_soak_is_planned_like_a_drill_without_steps(daemons: str) -> None:
 
 def test_load_leaves_cores_for_the_other_test_work() -> None:
     """The new application, the submissions and each shell need one core each."""
-    assert decide(WISH, report(cores=3)).load_cores == 1
+    assert build_plan(WISH, report(cores=3)).load_cores == 1
     shells = dataclasses.replace(WISH, shells=("option", "environment"))
-    assert (decide(shells, report(cores=6)).load_cores, decide(shells, report(cores=5)).load_cores) == (2, 1)
-    assert decide(shells, report(cores=5)).shells == ["option", "environment"]
+    assert (build_plan(shells, report(cores=6)).load_cores, build_plan(shells, report(cores=5)).load_cores) == (2, 1)
+    assert build_plan(shells, report(cores=5)).shells == ["option", "environment"]
     with pytest.raises(Refusal, match=r"4 free core.*need 5.*drill_shells"):
-        decide(shells, report(cores=4))
+        build_plan(shells, report(cores=4))
 
 
 def test_surviving_workers_need_free_capacity() -> None:
@@ -89,18 +95,18 @@ def test_surviving_workers_need_free_capacity() -> None:
 def test_the_executors_need_memory() -> None:
     """The count includes two load executors, two shells, the new application and, with the Apache daemons, a submitted driver."""
     shells = dataclasses.replace(WISH, shells=("option", "environment"), executor_memory="512m")
-    assert decide(shells, report(memory_mb=3072)).load_cores == 2
-    assert decide(shells, report(memory_mb=2560, daemons="sparkd")).load_cores == 2
+    assert build_plan(shells, report(memory_mb=3072)).load_cores == 2
+    assert build_plan(shells, report(memory_mb=2560, daemons="sparkd")).load_cores == 2
     with pytest.raises(Refusal, match=r"3060 MiB of memory free, the drill's 6 executors need 3072.*drill_executor_memory"):
-        decide(shells, report(memory_mb=3512, memory_used_mb=452))
+        build_plan(shells, report(memory_mb=3512, memory_used_mb=452))
     with pytest.raises(Refusal, match="drill_executor_memory is '512'"):
-        decide(dataclasses.replace(shells, executor_memory="512"), report())
-    assert decide(dataclasses.replace(shells, executor_memory="1G"), report())
+        build_plan(dataclasses.replace(shells, executor_memory="512"), report())
+    assert build_plan(dataclasses.replace(shells, executor_memory="1G"), report())
 
 
 def test_checks_for_absent_load_parts_are_skipped() -> None:
-    assert {"shell_answers", "shell_sessions", "submissions_lost"} & set(decide(WISH, report()).checks) == {"submissions_lost"}
-    with_shells = decide(dataclasses.replace(WISH, shells=("option",)), report()).checks
+    assert {"shell_answers", "shell_sessions", "submissions_lost"} & set(build_plan(WISH, report()).checks) == {"submissions_lost"}
+    with_shells = build_plan(dataclasses.replace(WISH, shells=("option",)), report()).checks
     assert with_shells == list(DRILLS["leader_kill"].checks)
     queued = plan("queued_drivers_survive", report(), shells=("option",))
     assert queued.shells == [] and queued.load == ["jobs"] and "queued_kept" in queued.checks and "first_submission" not in queued.checks
@@ -153,7 +159,7 @@ def test_drill_that_would_kill_a_users_driver_is_rejected(daemons: str) -> None:
 )
 def test_refusals(change: dict[str, Any], words: str) -> None:
     with pytest.raises(Refusal, match=words):
-        decide(WISH, report(**change))
+        build_plan(WISH, report(**change))
 
 
 @pytest.mark.parametrize(
@@ -196,21 +202,21 @@ def test_sparkd_masters_can_elect_through_a_directory() -> None:
 @pytest.mark.parametrize("daemons", ["sparkd", "apache"])
 def test_lab_only_drill_is_rejected_elsewhere(drill: str, daemons: str) -> None:
     real = wish(drill, lab=False, confirm="prod")
-    assert "runs only in the lab" in decide(real, report(daemons=daemons)).skip
+    assert "runs only in the lab" in build_plan(real, report(daemons=daemons)).skip
     assert not plan(drill, report(daemons=daemons)).skip
 
 
 @pytest.mark.parametrize("drill", ["leader_hang", "leader_partition", "leader_partition_server"])
 def test_drill_with_two_leaders_is_rejected_outside_the_lab(drill: str) -> None:
     real = wish(drill, lab=False, confirm="prod")
-    assert "two leaders" in decide(real, report()).skip
-    assert not decide(real, report(daemons="sparkd")).skip
+    assert "two leaders" in build_plan(real, report()).skip
+    assert not build_plan(real, report(daemons="sparkd")).skip
 
 
 def test_soak_is_rejected_if_it_would_kill_drivers() -> None:
     busy = report(daemons="sparkd", drivers=[{"id": "d-1"}])
     with pytest.raises(Refusal, match="only supervised drivers restart"):
-        decide(Request("soak", "prod", False, confirm="prod", settings=SETTINGS, addresses=ADDRESSES), busy)
+        build_plan(Request("soak", "prod", False, confirm="prod", settings=SETTINGS, addresses=ADDRESSES), busy)
 
 
 def test_workers_missing_from_the_inventory_are_rejected() -> None:
@@ -233,8 +239,8 @@ def test_drills_on_all_workers_have_a_worker_limit() -> None:
 
 def test_drivers_that_may_be_lost() -> None:
     of = {"drivers": [{"id": "driver-1"}]}
-    assert decide(dataclasses.replace(WISH, accept_driver_loss=True), report(**of))
-    assert decide(WISH, report(**of, daemons="sparkd"))
+    assert build_plan(dataclasses.replace(WISH, accept_driver_loss=True), report(**of))
+    assert build_plan(WISH, report(**of, daemons="sparkd"))
     assert plan("standby_kill", report(**of)), "the leader is not touched"
     with pytest.raises(Refusal, match="driver-1"):
         plan("zookeeper_leader_loss", report(**of))
@@ -243,16 +249,16 @@ def test_drivers_that_may_be_lost() -> None:
 def test_the_confirmation_is_the_clusters_name() -> None:
     real = dataclasses.replace(WISH, lab=False)
     with pytest.raises(Refusal, match=r"drill_confirm is not set.*drill_confirm=prod"):
-        confirm(real)
+        require_confirmation(real)
     with pytest.raises(Refusal, match="'pod'"):
-        confirm(dataclasses.replace(real, confirm="pod"))
-    confirm(dataclasses.replace(real, confirm="prod"))
-    confirm(dataclasses.replace(real, drill="handover", planned=True))
+        require_confirmation(dataclasses.replace(real, confirm="pod"))
+    require_confirmation(dataclasses.replace(real, confirm="prod"))
+    require_confirmation(dataclasses.replace(real, drill="handover", planned=True))
 
 
 def test_an_unknown_drill_lists_the_known_ones() -> None:
     with pytest.raises(Refusal, match=r"'leader_kil', which is not a drill; valid names: all_but_standby, .*, zookeeper_slow$"):
-        confirm(wish("leader_kil"))
+        require_confirmation(wish("leader_kil"))
 
 
 # --- Planned handover ---
@@ -272,12 +278,12 @@ HANDOVER = wish("handover", planned=True, shells=("option",))
 )
 def test_handover_needs_a_standby(change: dict[str, Any], words: str) -> None:
     with pytest.raises(Refusal, match=words):
-        decide(HANDOVER, report(**change))
+        build_plan(HANDOVER, report(**change))
 
 
 def test_a_handover_does_not_need_every_worker() -> None:
     of = report(healthy=False, cores=0, memory_mb=0, ensemble={"checked": False, "quorum": None})
-    decided = decide(HANDOVER, of)
+    decided = build_plan(HANDOVER, of)
     assert decided.victim == "a" and decided.workers_count == 1 and not decided.steps and not decided.shells
     assert decided.checks == ["watched", "one_leader", "failover", "workers_back", "standby_back"]
 
@@ -287,7 +293,7 @@ def test_a_handover_does_not_need_every_worker() -> None:
 
 def test_every_plan_has_expectations() -> None:
     keys = {"ends", "changes", "lost_on", "outage", "held", "rounds", "down", "workers"}
-    assert set(decide(WISH, report()).expect) == keys
+    assert set(build_plan(WISH, report()).expect) == keys
     assert plan("zookeeper_leader_loss", report(daemons="sparkd")).expect["changes"] == [0, 0]
     apache = plan("zookeeper_leader_loss", report())
     assert apache.expect["changes"] == [0, 2] and "latch_untouched" not in apache.checks
@@ -296,7 +302,7 @@ def test_every_plan_has_expectations() -> None:
     assert plan("no_recovery", single("NONE")).expect["down"] == ["a"]
     assert "executors_lost" in plan("worker_kill", report()).checks
     assert "executors_lost" not in plan("all_but_standby", report()).checks, "no executor is on a surviving host"
-    assert decide(WISH, report()).addresses == ADDRESSES
+    assert build_plan(WISH, report()).addresses == ADDRESSES
 
 
 def test_a_plan_is_plain_data() -> None:
@@ -305,4 +311,4 @@ def test_a_plan_is_plain_data() -> None:
 
 
 def test_planned_actions_omit_waits() -> None:
-    assert planned_actions(plan("leader_hang", report()).as_dict()) == ["SIGSTOP of the leading master (a)", "SIGCONT (a)"]
+    assert describe_planned_actions(plan("leader_hang", report()).as_dict()) == ["SIGSTOP of the leading master (a)", "SIGCONT (a)"]

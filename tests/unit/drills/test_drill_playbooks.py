@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.controller import unknown_tags
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.controller import unknown_tags_error
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 
 HOME = Path(__file__).resolve().parents[3] / "playbooks" / "drills"
@@ -34,7 +34,7 @@ def test_every_playbook_belongs_to_a_drill() -> None:
 def test_every_drill_can_be_selected_by_its_tags() -> None:
     *listed, index = plays("all.yml")
     found = {play["import_playbook"].removesuffix(".yml"): set(play["tags"]) for play in listed}
-    assert found == {drill.name: drill.tags for drill in DRILLS.values()}
+    assert found == {drill.name: drill.selection_tags for drill in DRILLS.values()}
     assert all(play["vars"] == {"drill_many": True} for play in listed)
     assert all(play["name"] == DRILLS[play["import_playbook"].removesuffix(".yml")].title for play in listed)
     assert index["import_playbook"] == "engine/close.yml"
@@ -55,6 +55,6 @@ def test_playbooks_stay_thin() -> None:
 
 def test_unknown_tag_error_lists_valid_tags() -> None:
     for run in ({}, {"ansible_run_tags": ["all"]}, {"ansible_run_tags": ["leader_kill", "workers", "lab3", "quick"]}):
-        assert unknown_tags(run) == ""
-    reported = unknown_tags({"ansible_run_tags": ["leader_kill", "handovr"]})
+        assert unknown_tags_error(run) == ""
+    reported = unknown_tags_error({"ansible_run_tags": ["leader_kill", "handovr"]})
     assert "'handovr'" in reported and "handover" in reported and "'leader_kill'" not in reported

@@ -15,7 +15,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.ro
 
 def write(folder: Path, undo: list[list[str]]) -> tuple[Path, Path]:
     script, journal = folder / "undo-x.sh", folder / "journal.jsonl"
-    script.write_text(rollback.script("x", "leader_kill", undo, str(script), str(journal)))
+    script.write_text(rollback.build_rollback_script("x", "leader_kill", undo, str(script), str(journal)))
     return script, journal
 
 
@@ -65,37 +65,37 @@ def test_unwritable_journal_does_not_prevent_the_rollback(tmp_path: Path) -> Non
 
 @given(st.lists(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1), min_size=1, max_size=4))
 def test_arguments_are_not_interpreted_by_the_shell(words: list[str]) -> None:
-    text = rollback.script("x", "y", [["printf", "%s\\0", *words]], "/nowhere/undo-x.sh", "/dev/null")
+    text = rollback.build_rollback_script("x", "y", [["printf", "%s\\0", *words]], "/nowhere/undo-x.sh", "/dev/null")
     done = subprocess.run(["/bin/sh", "-c", text, "sh", "drill"], capture_output=True, check=False)
     assert done.stdout.decode() == "".join(f"{word}\0" for word in words), done.stderr
 
 
 @pytest.mark.parametrize("name", ["leader_kill", "a", "9-_", "x" * 64])
 def test_valid_names_are_accepted(name: str) -> None:
-    assert rollback.check_name("name", name) == name
-    assert rollback.fault_of(rollback.script_name(name)) == name
+    assert rollback.validate_name("name", name) == name
+    assert rollback.fault_name_from_script(rollback.script_name(name)) == name
 
 
 @pytest.mark.parametrize("name", ["", "-a", "_a", "A", "a b", "a/b", "a.b", "a\n", "ä", "x" * 65])
 def test_invalid_names_are_rejected(name: str) -> None:
     with pytest.raises(FaultError, match="is invalid"):
-        rollback.check_name("name", name)
-    assert rollback.fault_of(rollback.script_name(name)) is None
+        rollback.validate_name("name", name)
+    assert rollback.fault_name_from_script(rollback.script_name(name)) is None
 
 
 def test_commands_must_be_argument_lists() -> None:
-    assert rollback.check_commands("undo", [["kill", "-9", 17], ["true"]]) == [["kill", "-9", "17"], ["true"]]
+    assert rollback.validate_commands("undo", [["kill", "-9", 17], ["true"]]) == [["kill", "-9", "17"], ["true"]]
     bad: list[Any] = ["true", ["true"], [[]], [[""]], [["a", True]], [["a", None]], [["a", ["b"]]], [["a\0b"]], [{"a": "b"}]]
     for commands in bad:
         with pytest.raises(FaultError, match=r"of undo|undo is not a list"):
-            rollback.check_commands("undo", commands)
+            rollback.validate_commands("undo", commands)
 
 
 @pytest.mark.parametrize("seconds", [-1, 0, 86401])
 def test_rollback_delay_is_validated(seconds: int) -> None:
     with pytest.raises(FaultError):
-        rollback.check_after(seconds)
-    assert rollback.check_after(86400) == 86400
+        rollback.validate_timer_delay(seconds)
+    assert rollback.validate_timer_delay(86400) == 86400
 
 
 def journal(*entries: tuple[str, str, float, str]) -> list[dict[str, Any]]:
@@ -117,13 +117,13 @@ def test_fault_records_follow_the_journal() -> None:
 
 def test_interrupted_faults_are_described() -> None:
     old = journal(("armed", "a", 1, ""), ("undone", "a", 5, "timer"), ("healed", "", 6, "drill"))
-    assert rollback.interrupted_faults(old, leftovers=True) == []
+    assert rollback.describe_interrupted_faults(old, leftovers=True) == []
     now = journal(("armed", "b", 10, ""), ("injected", "b", 11, ""), ("armed", "c", 12, ""), ("undone", "b", 90, "timer"))
-    assert rollback.interrupted_faults(old + now, leftovers=True) == [
+    assert rollback.describe_interrupted_faults(old + now, leftovers=True) == [
         "drill d: the fault b of 1970-01-01 00:00:11 UTC was rolled back by the host's timer at 1970-01-01 00:01:30 UTC",
         "drill d: the fault c, armed at 1970-01-01 00:00:12 UTC, was not rolled back",
     ]
-    assert len(rollback.interrupted_faults(old + now, leftovers=False)) == 1
+    assert len(rollback.describe_interrupted_faults(old + now, leftovers=False)) == 1
 
 
 def test_truncated_journal_lines_are_skipped() -> None:

@@ -12,15 +12,15 @@ from ansible_collections.spark_ha.standalone.plugins.action import drill_summary
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.summaries import (
-    drill_failure,
-    healing_records,
-    healing_sentence,
+    cleanup_records,
+    cleanup_summary_message,
+    describe_exceeded_medians,
+    drill_failure_message,
+    failed_rollbacks_by_host,
     interrupted_faults,
-    missed_medians,
-    results,
-    series_failure,
-    unhealed_faults,
-    without_load,
+    parse_run_results,
+    series_failure_message,
+    subtract_test_load,
 )
 
 PASSED = {"drill": "leader_kill", "verdict": "passed", "why": "", "file": "r/report.json"}
@@ -28,27 +28,27 @@ FAILED = {"drill": "leader_kill", "verdict": "failed", "why": "3 s", "file": "r2
 
 
 def test_drill_without_runs_fails() -> None:
-    assert drill_failure("leader_kill", []) == "leader_kill: nothing was run"
+    assert drill_failure_message("leader_kill", []) == "leader_kill: nothing was run"
 
 
 def test_one_bad_run_fails_them_all() -> None:
-    assert drill_failure("leader_kill", results([PASSED])) == ""
-    assert drill_failure("leader_kill", results([FAILED])) == "leader_kill: FAILED: 3 s (report: r2/report.json)"
-    assert "1 of 2 runs did not pass, the first: FAILED: 3 s" in drill_failure("leader_kill", results([PASSED, FAILED]))
-    assert drill_failure("handover", results([{"drill": "handover", "verdict": "skipped", "why": "one master"}])) == ""
+    assert drill_failure_message("leader_kill", parse_run_results([PASSED])) == ""
+    assert drill_failure_message("leader_kill", parse_run_results([FAILED])) == "leader_kill: FAILED: 3 s (report: r2/report.json)"
+    assert "1 of 2 runs did not pass, the first: FAILED: 3 s" in drill_failure_message("leader_kill", parse_run_results([PASSED, FAILED]))
+    assert drill_failure_message("handover", parse_run_results([{"drill": "handover", "verdict": "skipped", "why": "one master"}])) == ""
 
 
 def test_run_without_a_verdict_counts_as_aborted() -> None:
-    (one,) = results([{}])
-    assert (one.verdict, one.good) == ("aborted", False)
+    (one,) = parse_run_results([{}])
+    assert (one.verdict, one.is_passed_or_skipped) == ("aborted", False)
 
 
 def test_shared_load_counts_as_free_capacity() -> None:
     report = {"cores_used": 5, "memory_used_mb": 2600, "healthy": True}
-    assert without_load(report, {"executors": 4}, 512) == {"cores_used": 1, "memory_used_mb": 552, "healthy": True}
-    assert without_load(report, {}, 512) == report
+    assert subtract_test_load(report, {"executors": 4}, 512) == {"cores_used": 1, "memory_used_mb": 552, "healthy": True}
+    assert subtract_test_load(report, {}, 512) == report
     # If the load has died, the usage must not become negative.
-    assert without_load({**report, "cores_used": 0, "memory_used_mb": 0}, {"executors": 4}, 512)["cores_used"] == 0
+    assert subtract_test_load({**report, "cores_used": 0, "memory_used_mb": 0}, {"executors": 4}, 512)["cores_used"] == 0
 
 
 DIR = "/var/lib/spark-ha-drill"
@@ -64,22 +64,22 @@ def test_failed_cleanup_names_the_host_and_the_remedy() -> None:
         "e": {"failed": False, "msg": "killed"},
     }
     assert interrupted_faults(answers) == ["a: leader_kill: undone by the host"]
-    left = unhealed_faults(answers, DIR)
+    left = failed_rollbacks_by_host(answers, DIR)
     assert set(left) == {"b", "c", "d", "e"}
     assert "b cannot be reached (timed out)" in left["b"][0]
     assert "as root" in left["b"][0]
     assert (left["c"], left["d"]) == (["sh /undo-x.sh"], ["no python3"])
-    assert set(unhealed_faults(answers, DIR, lost=False)) == {"c", "d", "e"}
-    reported = {line["host"]: line for line in healing_records(answers, DIR)}
+    assert set(failed_rollbacks_by_host(answers, DIR, lost=False)) == {"c", "d", "e"}
+    reported = {line["host"]: line for line in cleanup_records(answers, DIR)}
     assert (reported["a"]["left"], reported["a"]["healed"], reported["c"]["left"]) == ([], ["kill"], ["sh /undo-x.sh"])
 
 
 def test_manual_instructions_use_the_drill_directory() -> None:
     gone: dict[str, dict[str, Any]] = {"b": {"unreachable": True, "msg": "timed out"}}
     for folder, path in {"/srv/drill/": "/srv/drill.faults/undo-*.sh", "/srv/a b": "'/srv/a b.faults'/undo-*.sh"}.items():
-        assert f'for f in {path}; do sh "$f"; done' in unhealed_faults(gone, folder)["b"][0]
-        assert path in healing_records(gone, folder)[0]["left"][0]
-    assert "/var/lib/spark-ha-drill.faults/undo-*.sh" in unhealed_faults(gone, DIR)["b"][0]
+        assert f'for f in {path}; do sh "$f"; done' in failed_rollbacks_by_host(gone, folder)["b"][0]
+        assert path in cleanup_records(gone, folder)[0]["left"][0]
+    assert "/var/lib/spark-ha-drill.faults/undo-*.sh" in failed_rollbacks_by_host(gone, DIR)["b"][0]
 
 
 def test_cleanup_messages_are_single_printable_lines() -> None:
@@ -89,8 +89,8 @@ def test_cleanup_messages_are_single_printable_lines() -> None:
         "b": {"unreachable": True, "msg": bad},
         "c": {"failed": True, "msg": bad},
     }
-    output = [*interrupted_faults(answers), *(line for lines in unhealed_faults(answers, DIR).values() for line in lines)]
-    output.append(drill_failure("leader_kill", results([{"drill": "leader_kill", "verdict": "failed", "why": bad}])))
+    output = [*interrupted_faults(answers), *(line for lines in failed_rollbacks_by_host(answers, DIR).values() for line in lines)]
+    output.append(drill_failure_message("leader_kill", parse_run_results([{"drill": "leader_kill", "verdict": "failed", "why": bad}])))
     assert len(output) == 5 and all("\N{REPLACEMENT CHARACTER}]0;y" in line for line in output)
     assert not [line for line in output if {"\x1b", "\x07", "\n"} & set(line)]
 
@@ -101,16 +101,18 @@ def test_medians_are_grouped_by_drill_and_implementation() -> None:
         return [made(drill, [check(value=value)], daemons, run=(n, 3), bounds=bounds) for n, value in enumerate(values, 1)]
 
     good = [*three("leader_kill", "sparkd", 0.5, 0.6, 1.9), *three("leader_kill", "apache", 0.7, 0.7, 0.7)]
-    assert missed_medians(good) == [] and missed_medians([]) == []
-    reported = missed_medians([*good, *three("handover", "sparkd", 0.9, 1.1, 0.5)])
+    assert describe_exceeded_medians(good) == [] and describe_exceeded_medians([]) == []
+    reported = describe_exceeded_medians([*good, *three("handover", "sparkd", 0.9, 1.1, 0.5)])
     assert reported == ["handover: without a leader, median of 3 runs: 0.9, at most 0.8 allowed"]
-    assert series_failure(results([PASSED]), reported) == reported[0]
-    assert series_failure(results([PASSED, FAILED]), reported) == f"1 of 2 drills did not pass: leader_kill; {reported[0]}"
-    assert series_failure(results([PASSED])) == "" and series_failure([]).startswith("no drill was run")
-    assert "supports none of them" in series_failure(results([{"drill": "leader_kill", "verdict": "skipped"}]))
+    assert series_failure_message(parse_run_results([PASSED]), reported) == reported[0]
+    assert (
+        series_failure_message(parse_run_results([PASSED, FAILED]), reported) == f"1 of 2 drills did not pass: leader_kill; {reported[0]}"
+    )
+    assert series_failure_message(parse_run_results([PASSED])) == "" and series_failure_message([]).startswith("no drill was run")
+    assert "supports none of them" in series_failure_message(parse_run_results([{"drill": "leader_kill", "verdict": "skipped"}]))
     broken = three("handover", "sparkd", 0.9, 1.1, 0.5)
     broken[0]["bounds"]["max_median_failover_s"] = "soon"
-    assert missed_medians(broken)[0].startswith("handover: the medians of its runs cannot be evaluated: ")
+    assert describe_exceeded_medians(broken)[0].startswith("handover: the medians of its runs cannot be evaluated: ")
 
 
 def test_a_missed_median_fails_a_series_and_is_named(tmp_path: Path) -> None:
@@ -147,21 +149,23 @@ def test_leftover_problems_fail_a_series(tmp_path: Path) -> None:
     summed: dict[str, Any] = {"drill": "leader_kill", "results": [PASSED], "cluster": "there is no leader"}
     assert acted(drill_summary.ActionModule, summed)["msg"] == output
     assert acted(drill_summary.ActionModule, {**summed, "cluster": ""})["passed"]
-    assert report_text.series_table([made()], {}, "Index: x", left=[output]).endswith(f"All 1 drills passed. But {output}. Index: x")
+    assert report_text.format_drill_series_table([made()], {}, "Index: x", left=[output]).endswith(
+        f"All 1 drills passed. But {output}. Index: x"
+    )
 
 
 def test_cluster_outside_the_lab_is_its_own_deployment() -> None:
     given = {"cluster": "production", "daemons": "sparkd", "spark": "4.3.0"}
-    assert controller.about({**given, "lab": True}, {}, "lab3").deployment == "lab3"
-    assert controller.about({**given, "lab": False}, {}, "lab").deployment == "production"
+    assert controller.build_report_metadata({**given, "lab": True}, {}, "lab3").deployment == "lab3"
+    assert controller.build_report_metadata({**given, "lab": False}, {}, "lab").deployment == "production"
 
 
 def test_versions_name_sparkd_where_it_runs(tmp_path: Path) -> None:
     from sparkd import __version__
 
     given = {"cluster": "lab", "daemons": "sparkd", "spark": "4.3.0", "lab": True}
-    assert controller.about(given, {}, "lab").versions["sparkd"] == __version__
-    assert set(controller.about({**given, "daemons": "apache"}, {}, "lab").versions) == {"spark", "ansible"}
+    assert controller.build_report_metadata(given, {}, "lab").versions["sparkd"] == __version__
+    assert set(controller.build_report_metadata({**given, "daemons": "apache"}, {}, "lab").versions) == {"spark", "ansible"}
     assert controller.sparkd_version(tmp_path / "none") == ""
 
 
@@ -191,9 +195,12 @@ def test_cleanup_lists_leftover_faults() -> None:
 
 
 def test_cleanup_summary_ends_with_the_next_step() -> None:
-    assert healing_sentence({}, 3, undone=True) == "No drill faults remain on 3 hosts."
-    assert healing_sentence({"b": ["leader_hang"]}, 3, undone=True) == "Rolled back: b: leader_hang. Next: playbooks/status.yml"
-    assert healing_sentence({"b": ["leader_hang"]}, 3, undone=False) == "Still active: b: leader_hang. Run without --check to roll back."
+    assert cleanup_summary_message({}, 3, undone=True) == "No drill faults remain on 3 hosts."
+    assert cleanup_summary_message({"b": ["leader_hang"]}, 3, undone=True) == "Rolled back: b: leader_hang. Next: playbooks/status.yml"
+    assert (
+        cleanup_summary_message({"b": ["leader_hang"]}, 3, undone=False)
+        == "Still active: b: leader_hang. Run without --check to roll back."
+    )
 
 
 def test_reports_of_an_unchanged_inventory_have_one_digest() -> None:
@@ -205,12 +212,12 @@ def test_reports_of_an_unchanged_inventory_have_one_digest() -> None:
 
 def test_failure_to_move_the_master_back_is_reported() -> None:
     variables = healed({"a": {"healed": [], "not_healed": []}, "b": {"unreachable": True, "msg": "no route"}})
-    assert len(controller.healing_results(variables, DIR)[1]) == 1
+    assert len(controller.cleanup_records_and_errors(variables, DIR)[1]) == 1
     variables["inventory_dir"] = "/inventory/shared"
     variables["hostvars"]["a"]["__drill_moved_back"] = {"skipped": True, "msg": "x"}
-    assert len(controller.healing_results(variables, DIR)[1]) == 1
+    assert len(controller.cleanup_records_and_errors(variables, DIR)[1]) == 1
     variables["hostvars"]["a"]["__drill_moved_back"] = {"note": {"error": "site.yml ended with 2"}, "failed": False}
-    records, lines = controller.healing_results(variables, DIR)
+    records, lines = controller.cleanup_records_and_errors(variables, DIR)
     output = "site.yml ended with 2. To move it manually, run: ansible-playbook -i /inventory/shared/hosts.yml site.yml"
     assert lines[0].startswith("ROLLBACK FAILED: The master could not be moved back") and lines[0].endswith(output)
     assert [record["left"] != [] for record in records] == [True, True]

@@ -56,7 +56,7 @@ def typed(directory: Path, monkeypatch: pytest.MonkeyPatch, ending: str, *given:
     return lines(out)
 
 
-RIGHT = 'say(f"<counted {session} app-1 [h:1] ' + shell.right_count() + '>")'
+RIGHT = 'say(f"<counted {session} app-1 [h:1] ' + shell.expected_word_count_output() + '>")'
 
 
 def test_word_count_progress_and_result_are_recorded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -81,14 +81,14 @@ def test_wrong_or_lost_word_count_is_recorded(tmp_path: Path, monkeypatch: pytes
 
 
 def test_expected_count_covers_all_words() -> None:
-    pairs = [tuple(map(int, pair.split(":"))) for pair in shell.right_count().split(",")]
+    pairs = [tuple(map(int, pair.split(":"))) for pair in shell.expected_word_count_output().split(",")]
     assert sum(many for _, many in pairs) == shell.WORDS
     assert sum(number * many for number, many in pairs) == shell.TASKS * shell.WORDS_PER_TASK
 
 
 def test_input_does_not_match_the_output_patterns() -> None:
     """The terminal echoes the input."""
-    for line in [*shell.program(100), shell.definition()]:
+    for line in [*shell.scala_word_count_source(100), shell.scala_drill_function_source()]:
         assert not shell.COUNTING.search(line.encode()) and not shell.COUNTED.search(line.encode())
         assert not shell.ANSWER.search(line.encode())
         assert len(line) < 1000  # The terminal is 1000 columns wide and accepts lines of up to 4095 bytes.
@@ -123,7 +123,7 @@ class Context:
         self.jobs += 1
         if self._fails(self.jobs):
             raise RuntimeError("no")
-        counts = types.SimpleNamespace(collectAsMap=lambda: load.expected(load.text()))
+        counts = types.SimpleNamespace(collectAsMap=lambda: load.expected_word_counts(load.generate_input_lines()))
         chain = types.SimpleNamespace()
         chain.flatMap = chain.map = lambda _: chain
         chain.reduceByKey = lambda _: counts
@@ -139,7 +139,7 @@ def run(directory: Path, monkeypatch: pytest.MonkeyPatch, context: Context, *giv
     module = types.ModuleType("pyspark")
     module.__dict__.update(SparkConf=lambda: conf, SparkContext=lambda conf: context)
     monkeypatch.setitem(sys.modules, "pyspark", module)
-    monkeypatch.setattr(load, "fetch_timeout_s", lambda _: 36)
+    monkeypatch.setattr(load, "shuffle_fetch_timeout_s", lambda _: 36)
     out = directory / "load.jsonl"
     monkeypatch.setattr(sys, "argv", ["load.py", f"--out={out}", "--pause-ms=0", *given])
     code = load.main()
@@ -186,12 +186,12 @@ def test_tasks_lost_with_an_executor_are_recorded(monkeypatch: pytest.MonkeyPatc
         task(3, 0, "b", "01.000", errorMessage=lost),
     ]
     asked = {"stages/7?details=true": [{"tasks": {str(number): one for number, one in enumerate(tasks)}}], "stages/8?details=true": None}
-    monkeypatch.setattr(load, "query_api", lambda _context, what: asked[what])
+    monkeypatch.setattr(load, "query_monitoring_api", lambda _context, what: asked[what])
     tracker = types.SimpleNamespace(
         getJobIdsForGroup=lambda: [3, 4], getJobInfo=lambda job: types.SimpleNamespace(stageIds=[job + 3, job + 4])
     )
-    found = load.begun_again(types.SimpleNamespace(statusTracker=lambda: tracker))
+    found = load.find_restarted_tasks(types.SimpleNamespace(statusTracker=lambda: tracker))
     at = datetime(2026, 1, 1, 0, 0, 4, 500_000, tzinfo=UTC).timestamp() - time.time() + time.monotonic()
     assert found == [{"host": "b", "at": pytest.approx(at, abs=0.5)}], "one was never done again"
     tracker.getJobIdsForGroup, tracker.getJobInfo = list, lambda _: None
-    assert load.begun_again(types.SimpleNamespace(statusTracker=lambda: tracker)) == []
+    assert load.find_restarted_tasks(types.SimpleNamespace(statusTracker=lambda: tracker)) == []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import site_command
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import nested_playbook_command
 
 
 def test_nested_run_inherits_options() -> None:
@@ -16,7 +16,7 @@ def test_nested_run_inherits_options() -> None:
         "tags": ["all"],
         "inventory": ("/inventory/shared",),
     }
-    assert site_command("/venv/ansible-playbook", "/spark-ha/site.yml", "/inventory/shared/moved.yml", options) == [
+    assert nested_playbook_command("/venv/ansible-playbook", "/spark-ha/site.yml", "/inventory/shared/moved.yml", options) == [
         "/venv/ansible-playbook",
         "-i",
         "/inventory/shared/moved.yml",
@@ -27,4 +27,4 @@ def test_nested_run_inherits_options() -> None:
 
 
 def test_absent_options_are_not_passed_on() -> None:
-    assert site_command("ansible-playbook", "site.yml", "moved.yml", {}) == ["ansible-playbook", "-i", "moved.yml", "site.yml"]
+    assert nested_playbook_command("ansible-playbook", "site.yml", "moved.yml", {}) == ["ansible-playbook", "-i", "moved.yml", "site.yml"]

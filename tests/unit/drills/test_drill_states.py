@@ -24,8 +24,8 @@ def test_only_changes_are_recorded() -> None:
     known: drill_states.Known = {}
 
     def output(*rows: dict[str, Any]) -> list[tuple[str, str, str]]:
-        found = {one["id"]: drill_states.of_page(one) for one in rows}
-        return [(line["id"], line["state"], line["worker"]) for line in drill_states.news("a", found, 1.0, known)]
+        found = {one["id"]: drill_states.driver_fields_from_status_row(one) for one in rows}
+        return [(line["id"], line["state"], line["worker"]) for line in drill_states.track_driver_changes("a", found, 1.0, known)]
 
     assert output(row(1, "SUBMITTED", "None"), row(2, "RUNNING")) == [("d-1", "SUBMITTED", ""), ("d-2", "RUNNING", "worker-1")]
     assert output(row(1, "SUBMITTED", None), row(2, "RUNNING")) == []
@@ -37,10 +37,13 @@ def test_only_changes_are_recorded() -> None:
 def test_restart_count_survives_a_later_json_update() -> None:
     known: drill_states.Known = {}
     listed = {**row(1, "RUNNING"), "attempt": 2, "supervise": True, "runs": 1, "message": "not kept"}
-    [line] = drill_states.news("", {"d-1": drill_states.of_list(listed)}, 1.0, known)
+    [line] = drill_states.track_driver_changes("", {"d-1": drill_states.driver_fields_from_cli_row(listed)}, 1.0, known)
     assert (line["attempt"], line["supervise"], line["runs"], "message" in line) == (2, True, 1, False)
-    assert list(drill_states.news("a", {"d-1": drill_states.of_page(row(1, "RUNNING"))}, 2.0, known)) == []
-    [line] = drill_states.news("a", {"d-1": drill_states.of_page(row(1, "FINISHED"))}, 3.0, known)
+    assert (
+        list(drill_states.track_driver_changes("a", {"d-1": drill_states.driver_fields_from_status_row(row(1, "RUNNING"))}, 2.0, known))
+        == []
+    )
+    [line] = drill_states.track_driver_changes("a", {"d-1": drill_states.driver_fields_from_status_row(row(1, "FINISHED"))}, 3.0, known)
     assert (line["state"], line["attempt"]) == ("FINISHED", 2)
 
 

@@ -26,7 +26,7 @@ from drill_recordings import (
     value,
 )
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_followed_drivers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_recorded_driver_states
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import Driver as Listed
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Interruption,
@@ -173,8 +173,8 @@ def test_driver_that_never_started_needs_a_concurrent_fault() -> None:
         one = Submission("k", begin, end, "d", None)
         hit = Interruption("c", "10.0.0.3", cut.get("begin", 100.0) + WALL, cut.get("end", 120.0) + WALL)
         of = Submissions([one], {}, {"d": Listed("FAILED", "worker-1-10.0.0.3-4000")}, (hit,), wall_offset)
-        assert of.lost() == ([] if of.excused(one) else ["k"])
-        return of.excused(one)
+        assert of.keys_that_never_ran() == ([] if of.was_driver_killed_by_fault(one) else ["k"])
+        return of.was_driver_killed_by_fault(one)
 
     assert excused(99.0, 99.3) and excused(80.0, 80.3), "it may begin seconds later: the start of a JVM"
     assert excused(110.0, 110.3), "sent to a worker that nobody had missed yet"
@@ -191,7 +191,7 @@ def test_driver_killed_while_exiting_may_have_any_final_state() -> None:
         one = Submission("k", 90.0, 90.2, "d", None)
         return Submissions(
             [one], {"k": [Run("c", 1, 98.5, 100.0)]}, {"d": Listed(state)}, (Interruption(host, "x", hit, 120.0),)
-        ).wrong_states()
+        ).describe_wrong_states()
 
     assert wrong("FAILED", 100.1) == wrong("FINISHED", 100.1) == wrong("FINISHED", 110.0) == []
     assert wrong("RUNNING", 100.1) == ["k RUNNING"], "a last state it must have"
@@ -204,12 +204,12 @@ def test_expected_duration_comes_from_completed_runs() -> None:
     def cut(*lasted: float) -> bool:
         runs = {f"k{number}": [Run("b", number, 10.0, 10.0 + many)] for number, many in enumerate(lasted)}
         of = Submissions([], {**runs, "k": [Run("c", 1, 80.0)]}, None, (Interruption("c", "x", 100.0, 120.0),))
-        return of.was_cut(of.runs["k"][-1])
+        return of.was_run_killed_by_fault(of.runs["k"][-1])
 
     assert not cut() and not cut(1.5, 1.6, 60.0), "one that a frozen host held up says nothing of others"
     assert cut(30.1, 30.2, 30.3)
     recent = Submissions([], {"k": [Run("c", 1, 96.0)]}, None, (Interruption("c", "x", 100.0, 120.0),))
-    assert recent.was_cut(recent.runs["k"][0])
+    assert recent.was_run_killed_by_fault(recent.runs["k"][0])
 
 
 def test_second_run_of_an_unsupervised_driver_is_a_duplicate() -> None:
@@ -339,9 +339,9 @@ def test_only_the_killed_worker_counts_as_affected() -> None:
         step("undo", "down-b", "b", 41.0),
     ]
     facts = drill.facts()
-    assert [cut.host for cut in facts.cuts] == ["c"] and facts.expect.lost_on == {"c"}
-    assert [fault.name for fault in facts.recorded.course.faults] == ["kill-master-a", "down-c"]
-    assert [undo.name for undo in facts.recorded.course.undone] == ["down-c"]
+    assert [cut.host for cut in facts.worker_interruptions] == ["c"] and facts.expected_outcome.lost_on == {"c"}
+    assert [fault.name for fault in facts.recorded.course.injected_faults] == ["kill-master-a", "down-c"]
+    assert [undo.name for undo in facts.recorded.course.successful_rollbacks] == ["down-c"]
     assert ok(drill, "supervised_attempts")
     # An unfinished run on a host that was only searched is not excused.
     drill.files["ran-workers.jsonl"] = attempts(FAILED, CUT, (30.0, "b", ("start",)), (34.0, "c", ("start", "end")))
@@ -453,8 +453,8 @@ def test_a_worker_is_known_by_its_hosts_name_or_address(named: str) -> None:
         "state": "ERROR",
         "worker": f"worker-1-{named}-7078",
     }
-    drivers = parse_followed_drivers([json.dumps(line)])
+    drivers = parse_recorded_driver_states([json.dumps(line)])
     one = Submission("k-1", 1.0, 2.0, "driver-1", None)
     cut = Interruption("c", "10.0.0.3", 2.5, 2.5)
-    assert Submissions([one], {}, drivers, (cut,)).excused(one)
-    assert not Submissions([one], {}, drivers, (Interruption("b", "10.0.0.2", 2.5, 2.5),)).excused(one)
+    assert Submissions([one], {}, drivers, (cut,)).was_driver_killed_by_fault(one)
+    assert not Submissions([one], {}, drivers, (Interruption("b", "10.0.0.2", 2.5, 2.5),)).was_driver_killed_by_fault(one)

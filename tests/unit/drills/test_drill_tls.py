@@ -42,14 +42,14 @@ def access(tmp_path: Path, ca: Authority) -> Path:
 
 def test_the_observer_keeps_its_connection_and_detects_a_stopped_master(ca: Authority, access: Path) -> None:
     with serve(PAGE, server_context(ca.issue("server")), needs_token=True) as master:
-        session = observer.TlsSession("127.0.0.1", master.port, Credentials.load(ca.file, access / "token"))
-        assert [observer.ask_master("", 0, True, session)["epoch"] for _ in range(3)] == [7, 7, 7]
+        session = observer.TlsSession("127.0.0.1", master.port, Credentials.load_credentials(ca.file, access / "token"))
+        assert [observer.query_master("", 0, True, session)["epoch"] for _ in range(3)] == [7, 7, 7]
         assert len(master.connections) == 1
         master.disconnect()
-        assert observer.ask_master("", 0, True, session)["status"] == "ALIVE"
+        assert observer.query_master("", 0, True, session)["status"] == "ALIVE"
         master.disconnect()
     # The drill's checks treat only a refused connection as proof that a master is down.
-    assert "ConnectionRefused" in observer.ask_master("", 0, True, session)["error"]
+    assert "ConnectionRefused" in observer.query_master("", 0, True, session)["error"]
 
 
 def test_a_rejected_token_is_recorded_without_its_value(ca: Authority) -> None:
@@ -57,7 +57,7 @@ def test_a_rejected_token_is_recorded_without_its_value(ca: Authority) -> None:
         serve(PAGE, server_context(ca.issue("server")), needs_token=True) as master,
         closing(observer.TlsSession("127.0.0.1", master.port, Credentials(tls_context(ca.file), "wrong"))) as session,
     ):
-        assert observer.ask_master("", 0, False, session) == {"status": None, "error": "ValueError: HTTP 401"}
+        assert observer.query_master("", 0, False, session) == {"status": None, "error": "ValueError: HTTP 401"}
 
 
 def test_zookeeper_is_polled_with_a_client_certificate(ca: Authority, access: Path) -> None:
@@ -69,7 +69,7 @@ def test_zookeeper_is_polled_with_a_client_certificate(ca: Authority, access: Pa
 
         threading.Thread(target=respond, daemon=True).start()
         context = tls_context(ca.file, access / "zookeeper.pem")
-        assert observer.ask_server("127.0.0.1", server.getsockname()[1], context) == {"mode": "leader", "zxid": "0x1"}
+        assert observer.query_zookeeper_server("127.0.0.1", server.getsockname()[1], context) == {"mode": "leader", "zxid": "0x1"}
 
 
 def test_the_observer_reads_root_only_credentials_and_then_switches_user(other_users, ca: Authority, access: Path) -> None:
@@ -132,6 +132,6 @@ def test_the_submitting_programs_use_tls_and_the_token(ca: Authority, access: Pa
     with serve(PAGE, server_context(ca.issue("server")), needs_token=True) as master:
         cluster = {"page": [f"a={master.endpoint}"], "rest": ["a=a:6066", "b=b:6066"], "sparkd": str(sparkd)}
         (tmp_path / "cluster.json").write_text(json.dumps({**cluster, "ca_file": str(ca.file), "token_file": str(access / "token")}))
-        options = drill_drivers.completed(parser.parse_args([f"--cluster={tmp_path}/cluster.json"]))
-        assert drill_drivers.make_pages(options).each()["a"].status == "ALIVE"
-    assert drill_drivers.Sparkd(options).drivers() == [{"masters": "https://a:6066,https://b:6066", "ca": str(ca.file)}]
+        options = drill_drivers.fill_default_options(parser.parse_args([f"--cluster={tmp_path}/cluster.json"]))
+        assert drill_drivers.make_status_client(options).query_all_masters()["a"].status == "ALIVE"
+    assert drill_drivers.Sparkd(options).list_drivers() == [{"masters": "https://a:6066,https://b:6066", "ca": str(ca.file)}]

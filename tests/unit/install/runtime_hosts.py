@@ -27,7 +27,7 @@ DEBIAN_21, DEBIAN_25 = "/usr/lib/jvm/java-21-openjdk-amd64", "/usr/lib/jvm/java-
 def host(release: str, python3: str = "", **more: Any) -> dict[str, Any]:
     distribution, version = release.split()
     manager = {"debian": "apt-get", "ubuntu": "apt-get", "sles": "zypper"}.get(distribution, "dnf")
-    found = survey.parse("spark-ha|complete|1") or {}
+    found = survey.parse_survey("spark-ha|complete|1") or {}
     found |= {"distribution": distribution, "version": version, "machine": "x86_64", "systemd": "252", "glibc": "2.34"}
     found |= {"programs": [manager, *PROGRAMS], **more}
     found["pythons"] = {**({"/usr/bin/python3": [python3, ""]} if python3 else {}), **found["pythons"]}
@@ -35,7 +35,7 @@ def host(release: str, python3: str = "", **more: Any) -> dict[str, Any]:
 
 
 def wanted(**variables: Any) -> dict[str, Any]:
-    request: dict[str, Any] = runtimes.request({"spark_version": "4.3.0", **variables}.get, LINES)
+    request: dict[str, Any] = runtimes.runtime_requirements({"spark_version": "4.3.0", **variables}.get, LINES)
     return request
 
 
@@ -46,7 +46,7 @@ def need(spark_python: str = survey.PYTHON_LINK, **variables: Any) -> dict[str, 
 
 def problems(*surveys: dict[str, Any], required: Any = None, interpreter: str = "") -> list[Any]:
     probes = {f"h{number}": {"survey": found, "interpreter": interpreter} for number, found in enumerate(surveys)}
-    return list(system.evaluate(dict.fromkeys(probes, required or need()), probes))
+    return list(system.check_all_hosts(dict.fromkeys(probes, required or need()), probes))
 
 
 def shell(command: str, directory: Path, **programs: str) -> subprocess.CompletedProcess[str]:
@@ -72,13 +72,13 @@ class OldRocky(Provisioner):  # type: ignore[misc]
         super().__init__(SimpleNamespace(), {"inventory_hostname": "rocky", "__preflight_verdict": verdict}, self.result, check_mode)
 
     @property
-    def survey(self) -> dict[str, Any]:
+    def host_survey(self) -> dict[str, Any]:
         return self.state
 
-    def interpreter(self) -> str:
+    def configured_interpreter(self) -> str:
         return ""
 
-    def run(self, command: str) -> tuple[int, str]:
+    def run_shell_command(self, command: str) -> tuple[int, str]:
         if " install " not in command:
             return 1, "package is not installed"
         self.installs.append(command.rpartition("install ")[2])

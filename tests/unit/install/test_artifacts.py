@@ -60,19 +60,19 @@ def test_the_checksum_record_is_trusted_until_the_file_changes(tmp_path: Path) -
     path = tmp_path / "spark.tar"
     path.write_bytes(b"whole")
     digest = hashlib.sha256(b"whole").hexdigest()
-    artifacts.seal(path, digest, {"origin": "here"})
-    assert artifacts.sealed(path) == (digest, {"origin": "here"})
+    artifacts.write_cache_record(path, digest, {"origin": "here"})
+    assert artifacts.read_valid_cache_record(path) == (digest, {"origin": "here"})
     assert (tmp_path / "spark.tar.sha256").read_text() == f"{digest}  spark.tar\n"
 
     os.utime(path, (1, 1))  # After a copy, the digest is verified and the record is rewritten.
-    assert artifacts.sealed(path) == (digest, {"origin": "here"})
+    assert artifacts.read_valid_cache_record(path) == (digest, {"origin": "here"})
 
     path.write_bytes(b"whola")
-    assert artifacts.sealed(path) is None
+    assert artifacts.read_valid_cache_record(path) is None
     path.write_bytes(b"who")
-    assert artifacts.sealed(path) is None
+    assert artifacts.read_valid_cache_record(path) is None
     path.unlink()
-    assert artifacts.sealed(path) is None
+    assert artifacts.read_valid_cache_record(path) is None
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", '{"sha256": 1, "size": 2, "mtime_ns": 3, "facts": 4}', "null"])
@@ -80,7 +80,7 @@ def test_a_damaged_checksum_record_invalidates_the_cached_file(tmp_path: Path, t
     path = tmp_path / "spark.tar"
     path.write_bytes(b"whole")
     (tmp_path / "spark.tar.json").write_text(text)
-    assert artifacts.sealed(path) is None
+    assert artifacts.read_valid_cache_record(path) is None
 
 
 def test_the_cache_lock_serializes_runs_and_removes_partial_files(tmp_path: Path) -> None:

@@ -50,14 +50,14 @@ class Installation:
         self.archived = f"{self.home}/class-archive/conf.jar:{self.jars}:{self.conf}/"
 
     def build(self, user: str = "") -> Path:
-        archive_build.build(self.java, self.home, self.conf, "python3", user or getpass.getuser())
-        return class_archive.path_for(self.java, self.home, self.conf)
+        archive_build.build_class_archive(self.java, self.home, self.conf, "python3", user or getpass.getuser())
+        return class_archive.archive_path(self.java, self.home, self.conf)
 
     def argv(self, *options: str, class_path: tuple[str, ...] = (), memory_mb: int = 512, **environment: str) -> list[str]:
         """Return the command line that the worker builds."""
         environment = {"JAVA_HOME": str(self.root / "jdk"), "SPARK_CONF_DIR": self.conf} | environment
         command = Command("Main", (), class_path_entries=class_path, java_opts=options)
-        return java.command_line(command, memory_mb, self.home, environment, "/private")[0]
+        return java.build_command_line(command, memory_mb, self.home, environment, "/private")[0]
 
     def is_unchanged(self, argv: list[str]) -> bool:
         return argv[1] == "-cp" and argv[2].endswith(f"{self.conf}/:{self.jars}")
@@ -115,10 +115,10 @@ def test_another_configuration_directory_or_a_class_in_it_turns_the_archive_off(
 @pytest.mark.parametrize("name", ["JAVA_HOME", "SPARK_CONF_DIR", "PATH", "class path", "UNRELATED"])
 def test_the_worker_accesses_no_path_that_a_separate_user_chose(host: Installation, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     selections = []
-    monkeypatch.setattr(class_archive, "with_archive", lambda _, options, *__: selections.append(options) or options)
+    monkeypatch.setattr(class_archive, "add_archive_options", lambda _, options, *__: selections.append(options) or options)
     command = Command("Main", (), class_path_entries=("/chosen",) if name == "class path" else ())
     trusted = {"SPARK_CONF_DIR": host.conf}
-    java.command_line(command, 512, host.home, trusted | {name: "/chosen"}, "/private", trusted)
+    java.build_command_line(command, 512, host.home, trusted | {name: "/chosen"}, "/private", trusted)
     assert bool(selections) == (name == "UNRELATED")
 
 
@@ -141,14 +141,14 @@ def test_an_archive_that_java_rejects_is_not_installed(host: Installation) -> No
 
 @pytest.mark.parametrize("changed", ["jdk/lib/modules", "jdk/lib/server/libjvm.so", "spark/jars/new.jar"])
 def test_a_stale_archive_is_unused_and_is_replaced(host: Installation, changed: str) -> None:
-    assert not class_archive.is_stale(host.home)
+    assert not class_archive.is_archive_stale(host.home)
     old = host.build()
-    assert not class_archive.is_stale(host.home)
+    assert not class_archive.is_archive_stale(host.home)
     write(host.root / changed, "new")
-    assert class_archive.is_stale(host.home) and host.is_unchanged(host.argv())
+    assert class_archive.is_archive_stale(host.home) and host.is_unchanged(host.argv())
     new = host.build()
     assert new != old and {path.name for path in new.parent.iterdir()} == {new.name, "conf.jar", "built-with.json"}
-    assert not class_archive.is_stale(host.home)
+    assert not class_archive.is_archive_stale(host.home)
 
 
 def test_the_status_warns_about_a_stale_archive() -> None:
@@ -184,7 +184,7 @@ def test_the_module_builds_once_and_only_warns_about_problems(
     write(Path(host.home, "jars/extra.jar"))
     write(Path(host.home, "bin/spark-submit"), "#!/bin/sh\necho OutOfMemoryError >&2\nexit 3\n")
     assert not changed() and "the training job exited with code 3: OutOfMemoryError" in warnings[0]
-    assert len(list(Path(host.home, class_archive.DIRECTORY).iterdir())) == 3 and class_archive.is_stale(host.home)
+    assert len(list(Path(host.home, class_archive.DIRECTORY).iterdir())) == 3 and class_archive.is_archive_stale(host.home)
 
 
 def through_hook(host: Installation, *arguments: str, script: str = "spark/bin/spark-class", python: str = sys.executable) -> list[str]:

@@ -29,12 +29,12 @@ def master(extras: dict[str, dict[str, int]]) -> dict[str, Any]:
 
 def test_only_active_extra_versions_are_offered() -> None:
     updated = master({"3.11": {}, "3.12": {"retired": 2}, "3.13": {"activated": 0}, "3.14": {}})
-    assert pythons.deployed([master({}), updated], "/packages").extra_launchers == {"3.14": "/packages/3.14/python3"}
+    assert pythons.deployed_python_versions([master({}), updated], "/packages").extra_launchers == {"3.14": "/packages/3.14/python3"}
 
 
 def test_the_requirements_have_each_pythons_versions() -> None:
-    deployed = pythons.deployed([master({"3.12": {}, "3.14": {}})], "/packages")
-    assert sorted(pythons.requirements_text(deployed).splitlines()) == [
+    deployed = pythons.deployed_python_versions([master({"3.12": {}, "3.14": {}})], "/packages")
+    assert sorted(pythons.format_requirements_txt(deployed).splitlines()) == [
         "numpy==2.4.6; python_version == '3.11'",
         "numpy==2.6.0; python_version == '3.12' or python_version == '3.14'",
         "pandas==2.3.3",

@@ -6,7 +6,7 @@ from data_servers import block
 from inventories import LINES, inventory, one
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import with_connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import add_bundle_connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
@@ -14,7 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog 
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command
-from sparkd.shared.connectors import CONDITIONAL_WRITES, EXCLUDES, EXTENSIONS, INSTALLED, configured
+from sparkd.shared.connectors import CONDITIONAL_WRITES, EXCLUDES, EXTENSIONS, INSTALLED, add_connector_properties
 
 S3 = {"spark_connectors": ["s3"], "spark_s3_access_key": "hidden-1", "spark_s3_secret_key": "hidden-2\n", "spark_s3_region": ""}
 S3 |= {"spark_s3_endpoint": "http://s3.test:9000/", "spark_s3_locations": ["lake", "s3://a.b/c"], "spark_warehouse_dir": "s3a://tables/w"}
@@ -34,15 +34,15 @@ DELTA, CATALOG = "io.delta.sql.DeltaSparkSessionExtension", "spark.sql.catalog.s
 )
 def test_each_spark_version_gets_the_entries_that_fit(version, expected):
     given = ["S3", " kafka", "delta", "s3", "g:a_2.12:1", "g:a_2.13:1", "g:a:1"]
-    assert connectors.of_version({"spark_connectors": given, "cluster_spark_lines": LINES}, version) == expected.split()
+    assert connectors.connectors_for_version({"spark_connectors": given, "cluster_spark_lines": LINES}, version) == expected.split()
 
 
 def test_lists_are_merged_and_other_properties_of_the_user_win():
     given = {EXTENSIONS: "a.A, b.B", CATALOG: "c.C", "spark.delta.x": "own"}
-    found = configured(given, ["delta"], {"spark.delta.x": "host", "spark.delta.y": "host", "spark.other": "host"})
+    found = add_connector_properties(given, ["delta"], {"spark.delta.x": "host", "spark.delta.y": "host", "spark.other": "host"})
     assert found == given | {EXTENSIONS: f"a.A,b.B,{DELTA}", "spark.delta.y": "host", "spark.ha.connectors": "delta"}
-    assert configured(found, ["delta"]) == found
-    assert configured({EXTENSIONS: DELTA}, []) == {EXTENSIONS: DELTA}
+    assert add_connector_properties(found, ["delta"]) == found
+    assert add_connector_properties({EXTENSIONS: DELTA}, []) == {EXTENSIONS: DELTA}
 
 
 def test_the_inventorys_classes_reach_only_drivers_with_the_connector():
@@ -52,18 +52,18 @@ def test_the_inventorys_classes_reach_only_drivers_with_the_connector():
         "spark.sql.catalog.x": "org.apache.iceberg.C",
         "spark.sql.defaultCatalog": "x",
     }
-    defaults = configured(own, ["iceberg"])
-    assert configured({}, ["iceberg"], defaults) == defaults
-    assert configured(defaults, [], defaults) == {EXTENSIONS: "a.A", "spark.sql.catalog.x": "org.apache.iceberg.C"}
+    defaults = add_connector_properties(own, ["iceberg"])
+    assert add_connector_properties({}, ["iceberg"], defaults) == defaults
+    assert add_connector_properties(defaults, [], defaults) == {EXTENSIONS: "a.A", "spark.sql.catalog.x": "org.apache.iceberg.C"}
 
 
 def test_a_worker_removes_the_classes_that_the_drivers_spark_lacks(tmp_path):
     (tmp_path / INSTALLED).parent.mkdir()
     (tmp_path / INSTALLED).write_text("iceberg\n")
-    given = configured({EXTENSIONS: "a.A"}, ["delta", "s3"])
+    given = add_connector_properties({EXTENSIONS: "a.A"}, ["delta", "s3"])
     command = Command("Main", (), java_opts=("-ea", *(f"-D{key}={value}" for key, value in given.items())))
-    description, command = driver._with_connectors(str(tmp_path), DriverDescription(kind="jvm", properties=given), command, given)
-    expected = configured({EXTENSIONS: "a.A"}, ["iceberg"])
+    description, command = driver._add_connector_properties(str(tmp_path), DriverDescription(kind="jvm", properties=given), command, given)
+    expected = add_connector_properties({EXTENSIONS: "a.A"}, ["iceberg"])
     assert description.properties == dict(option[2:].split("=") for option in command.java_opts[1:]) == expected
 
 
@@ -71,23 +71,25 @@ def test_a_worker_removes_the_classes_that_the_drivers_spark_lacks(tmp_path):
 def test_a_worker_excludes_delta_lake_from_downloads_only_if_it_is_installed(tmp_path, installed, excluded):
     (tmp_path / INSTALLED).parent.mkdir()
     (tmp_path / INSTALLED).write_text(installed)
-    description, _ = driver._with_connectors(str(tmp_path), DriverDescription(kind="python", properties={EXCLUDES: "a:b"}), None, {})
+    description, _ = driver._add_connector_properties(
+        str(tmp_path), DriverDescription(kind="python", properties={EXCLUDES: "a:b"}), None, {}
+    )
     assert description.properties[EXCLUDES] == excluded
 
 
 @pytest.mark.parametrize("path", ["README.md", "docs/installation.md", "inventory/example/group_vars/all/main.yml"])
 def test_the_first_pages_say_that_the_default_spark_has_no_iceberg(path):
-    default = inventory().get("spark82", "spark_version")
-    assert not connectors.release("iceberg", default), f"update {path}"
-    words = ("Iceberg", f"Spark {connectors.minor(default)}")
+    default = inventory().host_variable("spark82", "spark_version")
+    assert not connectors.release_coordinates("iceberg", default), f"update {path}"
+    words = ("Iceberg", f"Spark {connectors.minor_version(default)}")
     assert any(all(word in line for word in words) for line in (ROOT / path).read_text().splitlines())
 
 
 def test_a_bundle_gets_no_part_of_the_catalogs_recipe():
     recipe = yaml.safe_load(block("One catalog", "yaml", {"db.example.com": "db"}))
-    hand_written = {"spark_defaults": catalog_settings.properties(recipe)}
-    assert with_connectors(hand_written, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
-    assert with_connectors(recipe, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
+    hand_written = {"spark_defaults": catalog_settings.catalog_properties(recipe)}
+    assert add_bundle_connectors(hand_written, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
+    assert add_bundle_connectors(recipe, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
 
 
 def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
@@ -97,7 +99,7 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
     }
     assert (found["endpoint"], found["endpoint.region"], found["path.style.access"]) == ("http://s3.test:9000", "us-east-1", True)
     catalog = {"spark.sql.catalog.x.type": "jdbc", "spark.sql.catalog.x.jdbc.password": "hidden-3"}
-    bundle = with_connectors(S3 | {"spark_defaults": catalog}, {}, ["iceberg", "s3"])
+    bundle = add_bundle_connectors(S3 | {"spark_defaults": catalog}, {}, ["iceberg", "s3"])
     assert {"spark.hadoop.fs.s3a.endpoint", "spark.sql.catalog.x.type", EXTENSIONS} <= bundle.keys()
     assert "hidden" not in str(bundle)
 
@@ -133,7 +135,7 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
     ],
 )
 def test_preflight_reports(variables, name, warning, text):
-    found = one(list(preflight.check(inventory(everyone=variables, checksums=["4.3.0", "4.1.4"]))))
+    found = one(list(preflight.check_inventory(inventory(everyone=variables, checksums=["4.3.0", "4.1.4"]))))
     assert (found.variable, found.warning) == (name, warning)
     assert text in found.problem + found.fix
 
@@ -141,12 +143,16 @@ def test_preflight_reports(variables, name, warning, text):
 def test_preflight_accepts_the_connector_and_hand_picked_jars():
     jars = {"spark_warehouse_dir": "s3a://a/b", "spark_extra_jars": ["hadoop-aws-3.5.0.jar", "bundle-2.1.jar", "x_2.13-2.12.jar"]}
     no_catalog = {"spark_catalog_url": "none"}
-    assert rules.check(inventory(everyone=S3 | no_catalog)) == rules.check(inventory(everyone=jars | no_catalog)) == []
+    assert (
+        rules.run_inventory_checks(inventory(everyone=S3 | no_catalog))
+        == rules.run_inventory_checks(inventory(everyone=jars | no_catalog))
+        == []
+    )
 
 
 @pytest.mark.parametrize("given", [{"spark_version": "3.5.10"}, {"spark_version": "4.1.4"}, {"spark_version": "4.0.4"} | TURNED_OFF])
 def test_preflight_accepts_delta_lake_on_s3_with_conditional_writes_or_after_they_are_turned_off(given):
-    assert list(preflight.check(inventory(everyone=S3_AND_DELTA | given))) == []
+    assert list(preflight.check_inventory(inventory(everyone=S3_AND_DELTA | given))) == []
 
 
 @pytest.mark.parametrize(
@@ -160,21 +166,21 @@ def test_preflight_accepts_delta_lake_on_s3_with_conditional_writes_or_after_the
     ],
 )
 def test_only_delta_lake_requires_an_s3_server_with_conditional_writes(variables, expected):
-    assert connectors.s3_conditional_writes(variables) == expected
+    assert connectors.s3_conditional_writes_mode(variables) == expected
 
 
 def test_a_driver_inherits_the_property_that_turns_conditional_writes_off():
-    assert configured({}, ["s3"], {CONDITIONAL_WRITES: "false"})[CONDITIONAL_WRITES] == "false"
+    assert add_connector_properties({}, ["s3"], {CONDITIONAL_WRITES: "false"})[CONDITIONAL_WRITES] == "false"
 
 
 @pytest.mark.parametrize("bucket", ["2024", "2024.lake", "lake-2024", "data.example.org"])
 def test_preflight_accepts_the_bucket_names_that_hadoop_can_parse(bucket):
-    assert list(preflight.check(inventory(everyone=S3 | {"spark_s3_locations": [bucket]}))) == []
+    assert list(preflight.check_inventory(inventory(everyone=S3 | {"spark_s3_locations": [bucket]}))) == []
 
 
 def test_event_logs_on_s3_are_an_error_only_if_the_installed_spark_has_no_s3_jar():
     facts = {"without": {"spark_has_s3": False}, "by hand": {"spark_has_s3": True}, "not probed": {}}
-    found = one(list(preflight.evaluate(dict.fromkeys(facts, {"s3_event_logs": "s3a://a/b"}), facts)))  # noqa: RUF024
+    found = one(list(preflight.check_s3_event_log_support(dict.fromkeys(facts, {"s3_event_logs": "s3a://a/b"}), facts)))  # noqa: RUF024
     assert (found.hosts, found.warning) == (("without",), False)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.daemon_defaults import digest_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.daemon_defaults import settings_digest_files
 
 
 @pytest.mark.parametrize(
@@ -23,5 +23,5 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 def test_changed_digests(daemons: str, key: str, roles: str) -> None:
     variables = {"spark_daemons": daemons, "spark_conf_dir": "", "cluster_name": "c"}
     given = {"spark.master.ui.title": "${spark.mine}"}
-    before, after = (digest_files(variables | {"spark_defaults": given | more}) for more in ({}, {key: 1}))
+    before, after = (settings_digest_files(variables | {"spark_defaults": given | more}) for more in ({}, {key: 1}))
     assert [path for path in before if before[path] != after[path]] == [f"/.{role}-defaults" for role in roles.split()]

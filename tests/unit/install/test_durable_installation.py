@@ -76,12 +76,12 @@ def params(tmp_path, dest):
     archive = tmp_path / "sample.tar"
     with tarfile.open(archive, "w") as tar:
         tar.add(source, ".")
-    return {"dest": str(dest), "sha256": artifacts.digest_of(archive), "candidates": [str(archive)], "strip_components": 0}
+    return {"dest": str(dest), "sha256": artifacts.file_digest(archive), "candidates": [str(archive)], "strip_components": 0}
 
 
 def test_an_archive_is_flushed_before_it_gets_its_name(monkeypatch, params, dest):
     flushes = Flushes(monkeypatch, dest)
-    unpack.place(params, False)
+    unpack.install_archive(params, False)
     flushes.assert_order(*tree(dest))
 
 
@@ -91,7 +91,7 @@ def test_a_failed_flush_installs_nothing(monkeypatch, params, dest):
 
     monkeypatch.setattr(atomic_files, "sync_file", fail)
     with pytest.raises(OSError, match="disk failure"):
-        unpack.place(params, False)
+        unpack.install_archive(params, False)
     assert list(dest.parent.iterdir()) == []
 
 
@@ -99,12 +99,12 @@ def test_a_failed_flush_installs_nothing(monkeypatch, params, dest):
 def test_a_damaged_marker_causes_a_new_installation(params, dest, content):
     dest.mkdir(parents=True)
     (dest / unpack.MARKER).write_bytes(content)
-    unpack.place(params, False)
+    unpack.install_archive(params, False)
     assert (dest / "lib/sample.py").exists()
 
 
 def test_sparkd_is_flushed_before_it_is_marked_as_compiled_and_not_again(monkeypatch, params, dest):
-    monkeypatch.setattr(sparkd_install, "apply", lambda *_: files_plan.Outcome())
+    monkeypatch.setattr(sparkd_install, "apply_plan", lambda *_: files_plan.Outcome())
     module = fake_module(**params, home=str(dest.parent / "current"), python=sys.executable)
     flushes = Flushes(monkeypatch, dest / ".compiled")
     sparkd_install.install(module)
@@ -115,14 +115,14 @@ def test_sparkd_is_flushed_before_it_is_marked_as_compiled_and_not_again(monkeyp
 
 
 def test_an_interrupted_environment_is_compiled_again_and_flushed_before_its_marker(monkeypatch, params, dest):
-    unpack.place(params, False)
-    python_environments.finish(fake_module(), dest, INTERPRETER)
+    unpack.install_archive(params, False)
+    python_environments.finalize_virtual_environment(fake_module(), dest, INTERPRETER)
     (dest / python_environments.STAMP).unlink()
     [bytecode] = dest.rglob("*.pyc")
     size = bytecode.stat().st_size
     os.truncate(bytecode, size // 2)
     flushes = Flushes(monkeypatch, dest / python_environments.STAMP)
-    python_environments.finish(fake_module(), dest, INTERPRETER)
+    python_environments.finalize_virtual_environment(fake_module(), dest, INTERPRETER)
     flushes.assert_order(*tree(dest))
     assert bytecode.stat().st_size == size
 
@@ -132,11 +132,11 @@ def test_an_environment_is_incomplete_during_a_relink_and_a_removal(params, dest
         report = python_environments.describe_environments(fake_module(locks=False), dest.parent, INTERPRETER)
         return [state for state in ("installed", "linked", "complete") if report[state]]
 
-    unpack.place(params, False)
+    unpack.install_archive(params, False)
     (dest / python_environments.STAMP).write_text(INTERPRETER)
     assert states() == ["installed", "linked", "complete"]
     with pytest.raises(subprocess.CalledProcessError):
-        python_environments.finish(fake_module(), dest, "3.11-x86_64 false")
+        python_environments.finalize_virtual_environment(fake_module(), dest, "3.11-x86_64 false")
     assert states() == ["installed", "linked"]
     unpack.mark_incomplete(dest)
     assert states() == ["installed"]
@@ -149,12 +149,12 @@ def prune(monkeypatch, dest):
 
 
 def destroy(_monkeypatch, dest):
-    destroy_paths.clear([], [str(dest)], [], False)
+    destroy_paths.remove_installed_paths([], [str(dest)], [], False)
 
 
 @pytest.mark.parametrize("remove", [prune, destroy])
 def test_an_interrupted_removal_leaves_no_valid_installation(monkeypatch, params, dest, remove):
-    unpack.place(params, False)
+    unpack.install_archive(params, False)
     marker = dest / unpack.MARKER
     os.utime(marker, (1, 1))
     flushes = Flushes(monkeypatch, marker)
@@ -164,7 +164,7 @@ def test_an_interrupted_removal_leaves_no_valid_installation(monkeypatch, params
             remove(patch, dest)
     assert marker.stat().st_ino in flushes.after
     assert marker.stat().st_mtime == 1
-    assert unpack.place(params, False)["changed"]
+    assert unpack.install_archive(params, False)["changed"]
 
 
 def test_a_download_is_flushed_before_its_record_and_not_again(monkeypatch, tmp_path, params):
@@ -180,12 +180,12 @@ def test_a_download_is_flushed_before_its_record_and_not_again(monkeypatch, tmp_
 def test_a_configuration_file_is_flushed_only_when_it_is_written(monkeypatch, tmp_path):
     plan = [files_plan.Wanted(tmp_path / "myid", content="1\n", owner=tmp_path.owner(), group=tmp_path.group())]
     flushes = Flushes(monkeypatch, tmp_path / "myid")
-    files_plan.apply(plan, check=True)
+    files_plan.apply_plan(plan, check=True)
     assert not flushes.before
-    files_plan.apply(plan, check=False)
+    files_plan.apply_plan(plan, check=False)
     flushes.assert_order()
     rerun = Flushes(monkeypatch, tmp_path)
-    files_plan.apply(plan, check=False)
+    files_plan.apply_plan(plan, check=False)
     assert not rerun.after
 
 
@@ -211,6 +211,6 @@ def test_a_runtime_has_its_name_only_while_it_is_complete_on_disk(tmp_path, para
     assert run_with_sync(command, tmp_path, f'log=before; [ -e "{dest}" ] && log=after; stat -c %i "$@" >>$log') == 0
     assert set((tmp_path / "before").read_text().split()) == {str(path.stat().st_ino) for path in tree(dest)}
     assert int((tmp_path / "after").read_text()) == dest.parent.stat().st_ino
-    assert run_with_sync(runtimes.discard_command(str(dest)), tmp_path, "find opt -name java >remaining") == 0
+    assert run_with_sync(runtimes.atomic_remove_command(str(dest)), tmp_path, "find opt -name java >remaining") == 0
     assert (tmp_path / "remaining").read_text() == "opt/.unpack-discarded/bin/java\n"
     assert list(dest.parent.iterdir()) == []

@@ -16,7 +16,7 @@ ME = {"owner": pwd.getpwuid(os.getuid()).pw_name, "group": grp.getgrgid(os.getgi
 
 
 def run(entries: list[dict[str, Any]], check: bool = False) -> files_plan.Outcome:
-    return files_plan.apply([files_plan.wanted_from({**ME, **entry}) for entry in entries], check)
+    return files_plan.apply_plan([files_plan.parse_entry({**ME, **entry}) for entry in entries], check)
 
 
 def names(outcome: files_plan.Outcome) -> list[str]:
@@ -101,7 +101,7 @@ def test_a_link_replaces_a_file_or_a_link_but_never_a_directory(tmp_path: Path) 
 )
 def test_an_invalid_entry_is_rejected_with_the_reason(entry: dict[str, Any], words: str) -> None:
     with pytest.raises(files_plan.PlanError, match=words):
-        files_plan.wanted_from(entry)
+        files_plan.parse_entry(entry)
 
 
 def test_an_unknown_owner_is_an_error_but_not_in_check_mode(tmp_path: Path) -> None:
@@ -168,7 +168,7 @@ def test_a_link_that_appears_after_the_check_is_not_followed(
         way.symlink_to(target)
         os.chown(way, 65534, 65534, follow_symlinks=False)
 
-    monkeypatch.setattr(files_plan, "_refuse_planted_links", create_link)
+    monkeypatch.setattr(files_plan, "_reject_untrusted_symlinks", create_link)
     with pytest.raises(files_plan.PlanError, match=f"chown -h root {way}"):
         run([{**entry, "path": f"{tmp_path}/{entry['path']}", "mode": "0700"}])
     assert [(path, path.stat().st_mode) for path in (target, *target.iterdir())] == before

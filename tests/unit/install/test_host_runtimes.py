@@ -33,7 +33,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.softwa
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import runtime_versions, system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import StorageRequest
-from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import key_type
+from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import choose_key_type
 
 
 @pytest.mark.parametrize(
@@ -51,37 +51,37 @@ from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import
 )
 def test_a_package_is_preferred_to_an_archive(release: str, python3: str, python: str, java: str) -> None:
     found, request = host(release, python3), wanted(**PYTHON_ARCHIVE, **JAVA_ARCHIVE)
-    assert runtimes.python_plan(found, request).source == f"the package {python}"
-    assert runtimes.java_plan(found, request).source == f"the package {java}"
+    assert runtimes.plan_python_runtime(found, request).source_description == f"the package {python}"
+    assert runtimes.plan_java_runtime(found, request).source_description == f"the package {java}"
 
 
 def test_a_release_candidate_is_not_used() -> None:
     found = host("ubuntu 22.04", "3.10", pythons={"/usr/bin/python3.11": ["3.11", "a pre-release"]})
-    assert runtimes.python_plan(found, wanted()).uses_pinned_build
+    assert runtimes.plan_python_runtime(found, wanted()).uses_pinned_build
     (problem,) = problems(found, required=need(cluster_bundle="/srv/bundle"))
     assert problem.variable == "python_archive" and "/usr/bin/python3.11 is 3.11 a pre-release" in problem.problem
-    assert runtimes.python_plan(found, wanted(**PYTHON_ARCHIVE)).expected == UNPACKED
+    assert runtimes.plan_python_runtime(found, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
 
 
 def test_a_debian_host_keeps_its_python_and_java() -> None:
     found = host("debian 13", "3.13", javas={DEBIAN_25: "25", "/usr/lib/jvm/jdk-21": "21", DEBIAN_21: "21"})
-    assert runtimes.python_plan(found, wanted(), "/opt/venv/bin/python").found == "/usr/bin/python3"
-    assert runtimes.java_plan(found, wanted()).found == DEBIAN_21 == packaged_java_home([17, 21, 25], "Debian", 13, "x86_64")
-    assert runtimes.java_plan(found, wanted(java_version=25)).found == DEBIAN_25
-    assert runtimes.java_plan({**found, "java_link": DEBIAN_25}, wanted()).found == DEBIAN_25
+    assert runtimes.plan_python_runtime(found, wanted(), "/opt/venv/bin/python").found == "/usr/bin/python3"
+    assert runtimes.plan_java_runtime(found, wanted()).found == DEBIAN_21 == packaged_java_home([17, 21, 25], "Debian", 13, "x86_64")
+    assert runtimes.plan_java_runtime(found, wanted(java_version=25)).found == DEBIAN_25
+    assert runtimes.plan_java_runtime({**found, "java_link": DEBIAN_25}, wanted()).found == DEBIAN_25
 
 
 def test_a_host_that_uses_an_archive_follows_its_checksum() -> None:
     old = "/opt/spark-ha/python-000000000000/bin/python3"
     found = host("rocky 9", "3.9", python_link=old, pythons={old: ["3.12", ""]})
-    plan = runtimes.python_plan(found, wanted(**PYTHON_ARCHIVE))
-    assert (plan.found, plan.expected) == ("", UNPACKED)
-    assert runtimes.python_plan(found, wanted()).found == old
+    plan = runtimes.plan_python_runtime(found, wanted(**PYTHON_ARCHIVE))
+    assert (plan.found, plan.expected_path) == ("", UNPACKED)
+    assert runtimes.plan_python_runtime(found, wanted()).found == old
 
 
 def test_python_version_selects_the_package() -> None:
     found = host("rocky 9", "3.9", pythons={"/usr/bin/python3.12": ["3.12", ""]})
-    assert runtimes.python_plan(found, wanted(python_version=3.11)).expected == "/usr/bin/python3.11"
+    assert runtimes.plan_python_runtime(found, wanted(python_version=3.11)).expected_path == "/usr/bin/python3.11"
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_an_interpreter_in_a_private_directory_is_a_warning(tmp_path: Path) -> N
     tmp_path.chmod(0o700)
     python = tmp_path / "python3"
     python.symlink_to(sys.executable)
-    measured = survey.parse(shell(survey.command([str(python)], root=str(tmp_path)), tmp_path).stdout) or {}
+    measured = survey.parse_survey(shell(survey.build_survey_script([str(python)], root=str(tmp_path)), tmp_path).stdout) or {}
     found = host("debian 12", "3.11", pythons={str(python): measured["pythons"][str(python)]})
     (problem,) = problems(found, interpreter=str(python))
     assert problem.warning and "not accessible to other users" in problem.problem
@@ -124,21 +124,21 @@ def test_an_interpreter_in_a_private_directory_is_a_warning(tmp_path: Path) -> N
 
 def test_new_hosts_get_the_versions_that_all_hosts_can_use():
     hosts = cluster(host("debian 12", "3.11"), host("rocky 9", "3.9"), host("rocky 9", "3.9"))
-    assert runtime_versions.adjustments(*hosts) == {"python": {"h1": "3.11", "h2": "3.11"}, "java": {"h1": "17", "h2": "17"}}
-    assert list(runtime_versions.evaluate(*hosts)) == []
+    assert runtime_versions.version_overrides_by_host(*hosts) == {"python": {"h1": "3.11", "h2": "3.11"}, "java": {"h1": "17", "h2": "17"}}
+    assert list(runtime_versions.check_mixed_versions(*hosts)) == []
 
 
 def test_a_preinstalled_java_does_not_separate_equal_hosts():
     hosts = cluster(host("debian 13", "3.13"), host("debian 13", "3.13", javas={DEBIAN_25: "25"}), host("debian 12", "3.11"))
-    assert runtime_versions.adjustments(*hosts) == {"python": {}, "java": {"h1": "21"}}
-    python, java = runtime_versions.evaluate(*hosts)
+    assert runtime_versions.version_overrides_by_host(*hosts) == {"python": {}, "java": {"h1": "21"}}
+    python, java = runtime_versions.check_mixed_versions(*hosts)
     assert python.warning and "3.11 on h2, 3.13 on h0 and h1" in python.problem
     assert java.warning and "17 on h2, 21 on h0 and h1" in java.problem
 
 
 def test_equal_hosts_keep_their_preferred_or_installed_versions():
     for found in (host("rocky 9", "3.9"), host("debian 13", "3.13", javas={DEBIAN_25: "25"})):
-        assert runtime_versions.adjustments(*cluster(found, found)) == {"python": {}, "java": {}}
+        assert runtime_versions.version_overrides_by_host(*cluster(found, found)) == {"python": {}, "java": {}}
 
 
 def test_deployed_hosts_keep_their_versions_and_new_hosts_follow_them():
@@ -146,27 +146,27 @@ def test_deployed_hosts_keep_their_versions_and_new_hosts_follow_them():
     with_21 = host("debian 13", "3.13", javas={DEBIAN_21: "21"}, java_link=DEBIAN_21)
     new = host("debian 13", "3.13")
     hosts = cluster(with_25, with_25, with_21, new, new)
-    assert runtime_versions.adjustments(*hosts)["java"] == {"h3": "25", "h4": "25"}
-    assert [problem.variable for problem in runtime_versions.evaluate(*hosts)] == ["java_version"]
+    assert runtime_versions.version_overrides_by_host(*hosts)["java"] == {"h3": "25", "h4": "25"}
+    assert [problem.variable for problem in runtime_versions.check_mixed_versions(*hosts)] == ["java_version"]
 
 
 def test_a_host_of_a_release_without_links_keeps_its_java():
     needs, probes = cluster(host("debian 12", "3.11"), host("ubuntu 24.04", "3.12", javas={DEBIAN_21: "21"}))
     probes["h1"]["facts"] = {"layout": {"has_spark": True}}
-    assert runtime_versions.adjustments(needs, probes)["java"] == {}
+    assert runtime_versions.version_overrides_by_host(needs, probes)["java"] == {}
 
 
 def test_new_hosts_follow_another_hosts_java_home():
     needs, probes = cluster(host("debian 13", "3.13"), host("debian 13", "3.13"))
     needs["h0"] = need() | {"java_home": "/opt/jdk"}
     probes["h0"]["facts"] = {"java": "25.0.1", "layout": {"has_spark": False}}
-    assert runtime_versions.adjustments(needs, probes)["java"] == {"h1": "25"}
+    assert runtime_versions.version_overrides_by_host(needs, probes)["java"] == {"h1": "25"}
 
 
 def test_a_jre_is_used_through_a_path_that_survives_updates():
     versioned = "/usr/lib/jvm/java-21-openjdk-21.0.5.0.11-2.el9.x86_64"
     found = host("rocky 9", javas={versioned: "21", "/usr/lib/jvm/jre-21-openjdk": "21"})
-    assert runtimes.java_plan(found, wanted()).found == "/usr/lib/jvm/jre-21-openjdk"
+    assert runtimes.plan_java_runtime(found, wanted()).found == "/usr/lib/jvm/jre-21-openjdk"
     assert problems(found) == []
     assert problems(found, required=need() | {"java_home": "/usr/lib/jvm/java-1.21.0-openjdk-amd64"}) == []
     (problem,) = problems(found, required=need() | {"java_home": versioned})
@@ -175,15 +175,15 @@ def test_a_jre_is_used_through_a_path_that_survives_updates():
 
 def test_only_untested_platforms_get_a_note() -> None:
     releases = ("debian 12", "rocky 9.4", "rhel 9.2", "sles 15.6", "fedora 44")
-    notes = system.platform_notes({f"h{number}": {"survey": host(release)} for number, release in enumerate(releases)})
+    notes = system.untested_platform_notes({f"h{number}": {"survey": host(release)} for number, release in enumerate(releases)})
     assert len(notes) == 3 and "(h1 and h2)" in notes[0]
     assert all(label in note for label, note in zip(("simulated", "from documentation", "not listed"), notes, strict=True))
 
 
 def test_check_mode_stops_everywhere_only_if_a_master_lacks_python() -> None:
     probes: dict[str, dict[str, Any]] = {"a": {"python_pending": True}, "b": {}}
-    assert system.unpredictable(probes, {"spark_masters": ["b"]}) == ["a"]
-    assert system.unpredictable(probes, {"spark_masters": ["a"]}) == ["a", "b"]
+    assert system.hosts_check_mode_cannot_predict(probes, {"spark_masters": ["b"]}) == ["a"]
+    assert system.hosts_check_mode_cannot_predict(probes, {"spark_masters": ["a"]}) == ["a", "b"]
 
 
 @pytest.mark.parametrize(("mode", "label", "count"), [("1", "default_t", 1), ("1", "usr_t", 0), ("0", "default_t", 0)])
@@ -196,32 +196,36 @@ def test_selinux_labels(mode: str, label: str, count: int) -> None:
 
 def test_an_active_fapolicyd_is_a_warning(tmp_path: Path) -> None:
     for service, count in (("fapolicyd", 1), ("other", 0)):
-        output = shell(survey.command(root=str(tmp_path)), tmp_path, systemctl=f'[ "$*" = "is-active --quiet {service}" ]').stdout
-        found = problems(host("rocky 9", fapolicyd=survey.parse(output)["fapolicyd"]))
+        output = shell(
+            survey.build_survey_script(root=str(tmp_path)), tmp_path, systemctl=f'[ "$*" = "is-active --quiet {service}" ]'
+        ).stdout
+        found = problems(host("rocky 9", fapolicyd=survey.parse_survey(output)["fapolicyd"]))
         assert [(problem.variable, problem.warning) for problem in found] == [("fapolicyd", True)] * count
 
 
 def test_the_survey_reports_interpreters_and_jres(tmp_path: Path) -> None:
     (tmp_path / "java-0").mkdir()
     (tmp_path / "java-0/bin").symlink_to(tmp_path / "mocks")
-    command = survey.command([sys.executable, "python", "absent"], root=str(tmp_path))
+    command = survey.build_survey_script([sys.executable, "python", "absent"], root=str(tmp_path))
     mocks = {
         "python": "exit 2",
         "java": "echo 'openjdk version \"21.0.4\" 2024' >&2",
         "systemctl": "exit 3",
     }
     output = shell(command, tmp_path, **mocks).stdout
-    found = survey.parse(f"Welcome{output}".replace("\n", "\r\n")) or {}
+    found = survey.parse_survey(f"Welcome{output}".replace("\n", "\r\n")) or {}
     assert found["pythons"][sys.executable][0] == "{}.{}".format(*sys.version_info)
     assert found["pythons"]["python"] == ["", "broken"] and "absent" not in found["pythons"]
     assert found["javas"][f"{tmp_path}/java-0"] == "21"
-    assert survey.parse(output[: len(output) // 2]) is None
+    assert survey.parse_survey(output[: len(output) // 2]) is None
 
 
 def test_the_python_link_is_inspected_at_its_future_target(tmp_path: Path) -> None:
     request = {"accounts": [{"user": "nobody", "group": "nogroup", "uses": [{"path": survey.PYTHON_LINK}]}]}
     python = str(tmp_path.resolve() / "python3.12")
-    storage = system.as_linked(paths_probe.probe(system.with_link_target(complete(StorageRequest, request), python)), python)
+    storage = system.simulate_python_link(
+        paths_probe.probe_storage_paths(system.add_python_link_target(complete(StorageRequest, request), python)), python
+    )
     assert storage["paths"][survey.PYTHON_LINK]["real"] == python
 
 
@@ -230,7 +234,7 @@ def test_addresses_without_python() -> None:
         "spark-ha-names a a.example.com\r\n1: lo    inet 127.0.0.1/8 scope host lo\r\n2: eth0    inet 192.0.2.1/24 brd\r\n"
         "3: eth1    inet 198.51.100.1/24 brd\r\ndefault via 198.51.100.254 dev eth1 proto dhcp\r\n"
     )
-    facts = survey.address_facts(output)
+    facts = survey.parse_address_facts(output)
     assert (facts["ansible_fqdn"], facts["ansible_default_ipv4"]["address"]) == ("a.example.com", "198.51.100.1")
     assert facts["ansible_eth0"]["ipv4"]["address"] == "192.0.2.1"
 
@@ -248,25 +252,25 @@ def test_an_archive_is_unpacked_linked_and_removed(tmp_path: Path, member: str) 
     if member.endswith("other"):
         assert "no bin/java" in done.stdout and list(root.iterdir()) == []
         return
-    shell(runtimes.link_command(str(dest), f"{root}/java"), tmp_path)
+    shell(runtimes.replace_symlink_command(str(dest), f"{root}/java"), tmp_path)
     assert (root / "java/bin/java").stat().st_mode & 0o777 == 0o755
     (root / "java-notes").touch()
-    assert len(shell(runtimes.remove_command(str(root), check_mode=True), tmp_path).stdout.split()) == 2
+    assert len(shell(runtimes.remove_runtimes_command(str(root), check_mode=True), tmp_path).stdout.split()) == 2
     assert dest.exists()
-    shell(runtimes.remove_command(str(root), check_mode=False), tmp_path)
+    shell(runtimes.remove_runtimes_command(str(root), check_mode=False), tmp_path)
     assert [path.name for path in root.iterdir()] == ["java-notes"]
 
 
 def test_the_next_package_is_tried_and_nothing_is_installed_twice() -> None:
     rocky = OldRocky()
-    assert [rocky.provide("python", wanted()) for _ in range(2)] == ["/usr/bin/python3.11"] * 2
+    assert [rocky.find_or_install_runtime("python", wanted()) for _ in range(2)] == ["/usr/bin/python3.11"] * 2
     assert rocky.installs == ["python3.12", "python3.11"]
 
 
 class HostWithoutTimeZones(OldRocky):
     """A host whose Python finds time zones only after tzdata is installed."""
 
-    def run(self, command: str) -> tuple[int, str]:
+    def run_shell_command(self, command: str) -> tuple[int, str]:
         if command.startswith(UNPACKED):
             return 0, "spark-ha|changed" if self.installs else "spark-ha|PYTHONTZPATH"
         if "install tzdata" not in command or self.error:
@@ -281,12 +285,12 @@ def test_missing_time_zones_are_installed_and_a_failure_is_a_warning(release: st
     monkeypatch.setattr(Display(), "warning", warnings.append)
     minimal = HostWithoutTimeZones()
     minimal.state = host(release)
-    minimal.repair_python(UNPACKED, install_missing=True)
+    minimal.repair_python_data_paths(UNPACKED, install_missing=True)
     assert "could not install tzdata" in warnings[0] and "has no time zones" in warnings[1]
 
     warnings.clear()
     minimal.error = ""
-    minimal.repair_python(UNPACKED, install_missing=True)
+    minimal.repair_python_data_paths(UNPACKED, install_missing=True)
     assert minimal.result["msg"].startswith("installed tzdata; set the paths") and warnings == []
 
 
@@ -294,17 +298,17 @@ def test_a_temporary_error_selects_no_other_version():
     rocky = OldRocky()
     rocky.error = "Error: Failed to download metadata for repo 'appstream'"
     with pytest.raises(ValueError, match="Failed to download metadata"):
-        rocky.provide("python", wanted())
+        rocky.find_or_install_runtime("python", wanted())
     assert rocky.installs == ["python3.12"]
 
 
 def test_the_archive_replaces_a_failed_package_and_the_error_is_printed(monkeypatch):
     warnings = []
     monkeypatch.setattr(Display(), "warning", warnings.append)
-    monkeypatch.setattr(OldRocky, "_unpack", lambda _self, _kind, _wanted, plan: plan.archive)
+    monkeypatch.setattr(OldRocky, "_install_user_archive", lambda _self, _kind, _wanted, plan: plan.archive)
     rocky = OldRocky()
     rocky.error = "Error: Failed to download metadata for repo 'appstream'"
-    assert rocky.provide("python", wanted(**PYTHON_ARCHIVE)) == UNPACKED
+    assert rocky.find_or_install_runtime("python", wanted(**PYTHON_ARCHIVE)) == UNPACKED
     assert rocky.installs == ["python3.12"] and rocky.error in warnings[0]
 
 
@@ -312,13 +316,13 @@ def test_the_archive_replaces_a_failed_package_and_the_error_is_printed(monkeypa
 def test_the_clusters_version_replaces_an_installed_one_if_its_package_exists(selected, installed):
     rocky = OldRocky(selected_python=selected)
     rocky.state["pythons"][f"/usr/bin/python{installed}"] = [installed, ""]
-    assert rocky.provide("python", wanted()) == "/usr/bin/python3.11"
+    assert rocky.find_or_install_runtime("python", wanted()) == "/usr/bin/python3.11"
     assert rocky.installs == [f"python{selected}"]
 
 
 def test_check_mode_installs_nothing() -> None:
     rocky = OldRocky(check_mode=True)
-    rocky.provide("python", wanted())
+    rocky.find_or_install_runtime("python", wanted())
     rocky.install_packages(["tar", "procps", "openssh-client"])
     assert rocky.installs == []
     assert rocky.result == {"changed": True, "msg": "would install the package python3.12; would install procps-ng, openssh-clients"}
@@ -326,15 +330,15 @@ def test_check_mode_installs_nothing() -> None:
 
 def test_a_failed_installation_names_the_archive_and_hides_passwords() -> None:
     with pytest.raises(ValueError, match=r"java-21-openjdk-headless.*java-17-openjdk-headless.*set java_archive") as error:
-        OldRocky().provide("java", wanted())
+        OldRocky().find_or_install_runtime("java", wanted())
     assert "secret" not in str(error.value)
 
 
 def test_fips_mode_selects_an_ecdsa_key_and_keeps_it(tmp_path: Path) -> None:
     flag = tmp_path / "fips_enabled"
     (tmp_path / "id_ecdsa.pub").write_text("ecdsa-sha2-nistp256 KEY alice@laptop\n")
-    assert key_type(tmp_path, "spark@a", False, flag) == "ed25519"
-    assert key_type(tmp_path, "spark@a", True, flag) == "ecdsa"
-    assert key_type(tmp_path, "alice@laptop", False, flag) == "ecdsa"
+    assert choose_key_type(tmp_path, "spark@a", False, flag) == "ed25519"
+    assert choose_key_type(tmp_path, "spark@a", True, flag) == "ecdsa"
+    assert choose_key_type(tmp_path, "alice@laptop", False, flag) == "ecdsa"
     flag.write_text("1\n")
-    assert key_type(tmp_path, "spark@a", False, flag) == "ecdsa"
+    assert choose_key_type(tmp_path, "spark@a", False, flag) == "ecdsa"

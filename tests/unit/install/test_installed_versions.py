@@ -11,8 +11,12 @@ import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unpack
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.installed_versions import Plan, explanation, plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.installed_versions import (
+    Plan,
+    plan_removal,
+    version_in_use_warning,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import find_processes_using_versions
 from ansible_collections.spark_ha.standalone.plugins.modules import installed_versions
 
 NAMES = ["spark-4.3.0", "spark-4.2.1", "spark-4.2.0", "spark-3.5.9"]
@@ -28,11 +32,11 @@ NAMES = ["spark-4.3.0", "spark-4.2.1", "spark-4.2.0", "spark-3.5.9"]
     ],
 )
 def test_the_newest_versions_and_those_in_use_are_kept(wanted: set[str], keep: int, in_use: dict[str, list[str]], expected: Plan) -> None:
-    assert plan(NAMES, wanted, keep, in_use) == expected
+    assert plan_removal(NAMES, wanted, keep, in_use) == expected
 
 
 def test_a_version_that_stays_is_explained() -> None:
-    text = explanation("/opt/spark/spark-4.2.0", ["a", "b", "c", "d"], "spark_keep_versions")
+    text = version_in_use_warning("/opt/spark/spark-4.2.0", ["a", "b", "c", "d"], "spark_keep_versions")
     assert text.startswith("/opt/spark/spark-4.2.0 is kept despite spark_keep_versions, because it is still used by a, b, c and 1 more.")
 
 
@@ -71,7 +75,7 @@ def test_processes_are_found_by_their_arguments_and_environment(root: Path, tmp_
     def seen(link: str) -> list[tuple[Any, ...]]:
         return [
             (user["pid"], user["version"], user["program"], user["application"], user["linked"])
-            for user in users(str(root), "spark-", link, proc)
+            for user in find_processes_using_versions(str(root), "spark-", link, proc)
         ]
 
     direct = [(2, "spark-4.2.0", "CoarseGrainedExecutorBackend", "app-1", False), (3, "spark-4.2.1", "python3", "", False)]
@@ -82,13 +86,15 @@ def test_processes_are_found_by_their_arguments_and_environment(root: Path, tmp_
 def test_a_version_is_found_below_a_root_that_is_a_link(root: Path, tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to(root)
     process(tmp_path / "proc", 2, ["java", "-cp", f"{root}/spark-4.2.0/jars/*"])
-    assert [user["version"] for user in users(str(tmp_path / "link"), "spark-", proc=tmp_path / "proc")] == ["spark-4.2.0"]
+    assert [user["version"] for user in find_processes_using_versions(str(tmp_path / "link"), "spark-", proc=tmp_path / "proc")] == [
+        "spark-4.2.0"
+    ]
 
 
 def test_a_local_or_remote_process_prevents_the_removal(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     here: list[dict[str, Any]] = []
-    monkeypatch.setattr(installed_versions, "users", lambda *_: here)
-    decide = installed_versions.decide
+    monkeypatch.setattr(installed_versions, "find_processes_using_versions", lambda *_: here)
+    decide = installed_versions.plan_version_removal
     wanted = [f"{root}/current"]
     assert decide(root, "spark-", wanted, 0, {}) == Plan(("spark-4.2.1", "spark-4.2.0"), {})
     assert decide(root, "spark-", wanted, 1, {}) == Plan(("spark-4.2.0",), {})
@@ -99,16 +105,16 @@ def test_a_local_or_remote_process_prevents_the_removal(root: Path, monkeypatch:
 
 
 def test_processes_are_not_inspected_if_no_version_is_obsolete(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(installed_versions, "users", lambda *_: pytest.fail("looked at all processes"))
+    monkeypatch.setattr(installed_versions, "find_processes_using_versions", lambda *_: pytest.fail("looked at all processes"))
     shutil.rmtree(root / "spark-4.2.0")
-    assert installed_versions.decide(root, "spark-", [f"{root}/current"], 1, {}) == Plan((), {})
+    assert installed_versions.plan_version_removal(root, "spark-", [f"{root}/current"], 1, {}) == Plan((), {})
 
 
 @pytest.mark.parametrize("mount", ["spark-4.2.0", "spark-4.2.0/data"])
 def test_a_version_with_a_mount_point_is_kept(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, mount: str) -> None:
     monkeypatch.setattr(mounts, "mount_points", lambda: {root, root / mount, root / "spark-4.2.10"})
     (tmp_path / "link").symlink_to(root)
-    result = installed_versions.decide(tmp_path / "link", "spark-", [f"{root}/current"], 0, {})
+    result = installed_versions.plan_version_removal(tmp_path / "link", "spark-", [f"{root}/current"], 0, {})
     assert result.remove == ("spark-4.2.1",)
     assert result.mounted == {"spark-4.2.0": [str(root / mount)]}
 
@@ -116,4 +122,4 @@ def test_a_version_with_a_mount_point_is_kept(root: Path, tmp_path: Path, monkey
 def test_a_version_with_a_mount_point_is_not_replaced(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(mounts, "mount_points", lambda: {root / "spark-4.2.0/data"})
     with pytest.raises(unpack.UnpackError, match=r"spark-4\.2\.0/data"):
-        unpack.place({"dest": root / "spark-4.2.0", "sha256": "other", "candidates": []}, check_mode=False)
+        unpack.install_archive({"dest": root / "spark-4.2.0", "sha256": "other", "candidates": []}, check_mode=False)

@@ -16,8 +16,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from sparkd.client.projects import job_site
 from sparkd.config import files
 from sparkd.config.adaptive_defaults import CACHED_TIMEOUT, COALESCED_PARTITIONS, INPUT_PARTITIONS, PARALLELISM_FIRST, RESULT_SIZE
-from sparkd.config.precedence import inherit, with_cluster_defaults
-from sparkd.core.memory_limits import limited_driver
+from sparkd.config.precedence import add_cluster_defaults, inherit_cluster_defaults
+from sparkd.core.memory_limits import driver_with_memory_limit
 from sparkd.core.sizes import PARALLELISM
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes.launching import launch
@@ -39,10 +39,10 @@ def client_session(properties):
 
 
 def launch_plan(defaults, submitted, limits=True):
-    description = with_cluster_defaults(DriverDescription("python", properties=submitted), defaults)
+    description = add_cluster_defaults(DriverDescription("python", properties=submitted), defaults)
     if limits:
-        description = dataclasses.replace(limited_driver(description), memory_mb=description.memory_mb)
-    return launch.driver(ProcessRef("driver", "d", 1), description, launch.LaunchContext("h"), "job.py")
+        description = dataclasses.replace(driver_with_memory_limit(description), memory_mb=description.memory_mb)
+    return launch.build_driver_launch(ProcessRef("driver", "d", 1), description, launch.LaunchContext("h"), "job.py")
 
 
 @pytest.mark.parametrize(
@@ -69,11 +69,11 @@ def launch_plan(defaults, submitted, limits=True):
     ],
 )
 def test_a_default_follows_the_submission(submitted, key, value):
-    assert inherit(submitted, portable_defaults()).values.get(key) == value
+    assert inherit_cluster_defaults(submitted, portable_defaults()).values.get(key) == value
 
 
 def test_the_result_size_of_small_hosts_grows_with_the_heap():
-    assert inherit({"spark.driver.memory": "3g"}, portable_defaults(2, 6)).values[RESULT_SIZE] == "1536m"
+    assert inherit_cluster_defaults({"spark.driver.memory": "3g"}, portable_defaults(2, 6)).values[RESULT_SIZE] == "1536m"
 
 
 @pytest.mark.parametrize(
@@ -89,20 +89,20 @@ def test_the_result_size_of_small_hosts_grows_with_the_heap():
 def test_the_timeout_is_omitted_if_it_could_lose_blocks(setting):
     defaults = portable_defaults()
     assert CACHED_TIMEOUT not in portable_defaults(spark_defaults=setting)
-    assert CACHED_TIMEOUT not in inherit(setting, defaults).values
+    assert CACHED_TIMEOUT not in inherit_cluster_defaults(setting, defaults).values
     assert client_session(defaults | setting)[CACHED_TIMEOUT] == sparkd_pyspark.NO_TIMEOUT
     sent_by_spark_submit = defaults | setting
-    assert CACHED_TIMEOUT not in inherit(sent_by_spark_submit, defaults).values
+    assert CACHED_TIMEOUT not in inherit_cluster_defaults(sent_by_spark_submit, defaults).values
     variables = host_variables(client_spark_defaults=setting)
-    bundle = bundle_settings.properties(variables, "", False, inherited=defaults)
+    bundle = bundle_settings.build_spark_properties(variables, "", False, inherited=defaults)
     assert CACHED_TIMEOUT not in bundle
-    assert CACHED_TIMEOUT not in bundle_settings.omitted_notice(variables, bundle)
-    assert client_session(inherit(setting | {CACHED_TIMEOUT: "300s"}, defaults).values)[CACHED_TIMEOUT] == "300s"
+    assert CACHED_TIMEOUT not in bundle_settings.describe_omitted_defaults(variables, bundle)
+    assert client_session(inherit_cluster_defaults(setting | {CACHED_TIMEOUT: "300s"}, defaults).values)[CACHED_TIMEOUT] == "300s"
 
 
 def test_a_bundle_shares_new_tables_as_the_hosts_do():
     variables = host_variables(spark_warehouse_dir="/mnt/warehouse", spark_share_tables=True)
-    assert bundle_settings.properties(variables, "", True)["spark.ha.sharedWarehouse"] == "/mnt/warehouse"
+    assert bundle_settings.build_spark_properties(variables, "", True)["spark.ha.sharedWarehouse"] == "/mnt/warehouse"
 
 
 @pytest.mark.parametrize(
@@ -118,7 +118,7 @@ def test_a_bundle_shares_new_tables_as_the_hosts_do():
 def test_a_client_mode_session_gets_the_same_values_as_a_submission(settings):
     defaults = portable_defaults()
     for key in (CACHED_TIMEOUT, RESULT_SIZE):
-        assert client_session(defaults | settings).get(key) == inherit(settings, defaults).values.get(key)
+        assert client_session(defaults | settings).get(key) == inherit_cluster_defaults(settings, defaults).values.get(key)
 
 
 def test_the_timeout_needs_sparkd():
@@ -128,7 +128,7 @@ def test_the_timeout_needs_sparkd():
 def test_the_inventorys_values_win_even_if_they_equal_the_defaults():
     explicit = {CACHED_TIMEOUT: "300s", RESULT_SIZE: "2079m", INPUT_PARTITIONS: "20"}
     submitted = {"spark.dynamicAllocation.minExecutors": "0", "spark.driver.memory": "20g", "spark.cores.max": "4"}
-    assert inherit(submitted, portable_defaults(spark_defaults=explicit)).values.items() >= explicit.items()
+    assert inherit_cluster_defaults(submitted, portable_defaults(spark_defaults=explicit)).values.items() >= explicit.items()
     assert INPUT_PARTITIONS not in portable_defaults(spark_defaults={PARALLELISM: 7})
     assert COALESCED_PARTITIONS not in portable_defaults(spark_defaults={PARALLELISM_FIRST: False})
 
@@ -144,7 +144,7 @@ def test_the_inventorys_values_win_even_if_they_equal_the_defaults():
 )
 def test_connect_gets_its_own_result_size_and_keeps_its_other_values(settings, result_size):
     variables = host_variables(spark_connect_cores=6, spark_connect_idle_timeout_s=300, **settings)
-    properties = portable_defaults(**settings) | connect_settings.properties(variables)
+    properties = portable_defaults(**settings) | connect_settings.server_properties(variables)
     assert properties[RESULT_SIZE] == result_size
     assert [properties[key] for key in (PARALLELISM, INPUT_PARTITIONS, COALESCED_PARTITIONS, CACHED_TIMEOUT)] == ["6", "6", "6", "300s"]
 
@@ -165,7 +165,7 @@ def test_connect_gets_its_own_result_size_and_keeps_its_other_values(settings, r
 def test_a_local_master_on_64_cores_follows_the_memory_limit(monkeypatch, settings, submitted, limits, master, variable):
     monkeypatch.setattr("os.sched_getaffinity", lambda _: range(64))
     plan = launch_plan(portable_defaults(64, 256, **settings), {"spark.master": "local[*]", **submitted}, limits)
-    assert files.properties(plan.files[launch.PROPERTIES_FILE])["spark.master"] == master
+    assert files.parse_properties(plan.files[launch.PROPERTIES_FILE])["spark.master"] == master
     assert plan.environment.get("SPARKD_LOCAL_CORES") == variable
 
 

@@ -9,7 +9,7 @@ from secure_inventories import PORTS
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
-from sparkd.config.portability import portable
+from sparkd.config.portability import select_portable_defaults
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes.launching import driver, launch
 from sparkd.settings import SparkAuth
@@ -22,7 +22,9 @@ def test_a_bundle_has_every_property_of_the_hosts(users, given, umask):
     variables = defaultdict(dict, PORTS, cluster_secure=True, spark_separate_users=users, spark_defaults=given, spark_auth_cipher="gcm")
     variables |= {"__sparkd_secrets": {"spark": "secret"}, "spark_warehouse_dir": "", "cluster_store_password": "password"}
     on_hosts = spark_config.application_defaults(variables, True)
-    in_bundle = settings.properties(variables, "secret", True, separate_users=users, inherited=portable(on_hosts))
+    in_bundle = settings.build_spark_properties(
+        variables, "secret", True, separate_users=users, inherited=select_portable_defaults(on_hosts)
+    )
     assert on_hosts.items() <= in_bundle.items()
     assert (in_bundle["spark.authenticate"], in_bundle.get(UMASK)) == ("true", umask)
 
@@ -39,7 +41,9 @@ async def test_a_worker_adds_the_umask_that_an_older_bundle_lacks(tmp_path, kind
     home = spark_homes.spark_home(tmp_path / "spark", "4.3")
     place = launch.LaunchContext("w", str(home), environment={"SPARK_CONF_DIR": str(tmp_path)}, as_owner=users)
     description = DriverDescription(kind.replace("rpc", "jvm"), main_class="Main", resource=str(tmp_path / "program"))
-    sent = launch.with_properties(description, submission().driver_description.command if kind == "rpc" else None, submitted)
-    plan, _ = await driver.prepare(driver.Request(ProcessRef("driver", "driver-1", 1), *sent, place, f"{tmp_path}/work", SparkAuth("s")))
+    sent = launch.override_properties(description, submission().driver_description.command if kind == "rpc" else None, submitted)
+    plan, _ = await driver.prepare_driver(
+        driver.Request(ProcessRef("driver", "driver-1", 1), *sent, place, f"{tmp_path}/work", SparkAuth("s"))
+    )
     words = " ".join([*plan.argv, *plan.files.values()]).split()
     assert [word.strip('"').partition("=")[2] for word in words if UMASK in word] == expected

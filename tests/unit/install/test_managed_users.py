@@ -5,10 +5,10 @@ from typing import Any
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_changes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
-from sparkd.config.users import parse
+from sparkd.config.users import parse_users_file
 
 SECURE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": True}
 SUBMITTER = {"role": "submitter"}
@@ -19,11 +19,11 @@ def manager(*names: object) -> dict[str, Any]:
 
 
 def check(users: dict[str, Any], separate: bool = True) -> list[Any]:
-    return rules.check(inventory(everyone=SECURE | {"spark_separate_users": separate, "spark_web_users": users}))
+    return rules.run_inventory_checks(inventory(everyone=SECURE | {"spark_separate_users": separate, "spark_web_users": users}))
 
 
 def deploy(users: dict[str, Any], *known: dict[str, Any]) -> dict[str, Any]:
-    return sparkd_secure_set(sparkd_secret_set(known, {}, (), 0, 0), known, {}, (), users, {"shared": True, "connect": True})
+    return add_secure_cluster_secrets(build_base_secret_set(known, {}, (), 0, 0), known, {}, (), users, {"shared": True, "connect": True})
 
 
 @pytest.mark.parametrize(
@@ -59,15 +59,15 @@ def test_a_change_of_manages_replaces_no_secret() -> None:
     users = {"ada": SUBMITTER | {"grants": ["history"]}, "ci": SUBMITTER, "o'neil@example.org": SUBMITTER}
     first = deploy(users)
     second = deploy(users | {"ada": users["ada"] | manager("ci", "o'neil@example.org")}, first)
-    ada = parse(second["users"]).users["ada"]
+    ada = parse_users_file(second["users"]).users["ada"]
     assert (ada.manages, ada.grants) == (("ci", "o'neil@example.org"), ("history",))
-    assert user_changes.revoked([first["users"]], second["users"]) == set()
+    assert user_changes.find_revoked_users([first["users"]], second["users"]) == set()
     assert deploy(users, second)["users"] == first["users"]
 
 
 def test_a_managed_user_with_the_name_of_a_grant_gives_no_grant() -> None:
     text = deploy({"ada": manager("history", "connect"), "history": SUBMITTER, "connect": SUBMITTER})["users"]
-    ada = parse(text).users["ada"]
+    ada = parse_users_file(text).users["ada"]
     assert ada.grants == ()
     # Masters of 0.7.0 read everything after the sixth colon as the secret.
     assert f"\nada::submitter:spark-ada::manages=history,manages=connect:{ada.secret}\n" in text

@@ -16,15 +16,15 @@ V3_FLAGS = ["abm", "avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "movbe", "sse4_
 
 @pytest.mark.parametrize(("entry", "links"), [("comet", 0), (COORDINATES, 1)])
 def test_only_a_users_own_coordinates_put_comet_on_the_class_path(entry, links):
-    (jar,) = maven.jars({"4.1.4": {"connectors": [entry], "central": "https://central.test", "jars": {JAR: DIGEST}}}, ["central"])
+    (jar,) = maven.locked_jars({"4.1.4": {"connectors": [entry], "central": "https://central.test", "jars": {JAR: DIGEST}}}, ["central"])
     path = f"/spark/extra-jars/{jar.name}"
-    uploads, entries = spark_extras.jar_entries({path: DIGEST}, spark_extras.HostState())
+    uploads, entries = spark_extras.plan_jar_changes({path: DIGEST}, spark_extras.HostState())
     assert (uploads, len(entries)) == ([path], links)
 
 
 def test_the_removal_of_the_connector_also_removes_its_library():
     state = spark_extras.HostState(jars={"/spark/extra-jars/native-engine.jar": DIGEST})
-    _, entries = spark_extras.jar_entries({}, state, pruned=["/spark"])
+    _, entries = spark_extras.plan_jar_changes({}, state, pruned=["/spark"])
     assert {"path": "/spark/extra-jars/libcomet.so", "state": "absent"} in entries
 
 
@@ -36,7 +36,7 @@ def test_preflight_names_the_extensions_that_a_processor_lacks():
         "not probed": {},
     }
     needs = {host: {"native_engine": host != "master"} for host in facts}
-    problem = one(list(preflight.evaluate_processors(needs, facts)))
+    problem = one(list(preflight.check_native_engine_cpu(needs, facts)))
     assert (problem.hosts, problem.warning) == (("old",), False)
     assert "lacks avx2." in str(problem)
 
@@ -51,5 +51,5 @@ def test_preflight_names_the_extensions_that_a_processor_lacks():
     ],
 )
 def test_preflight_needs_sparkd_and_a_spark_with_a_build(variables, count):
-    problems = list(preflight.check(inventory(everyone=COMET | variables)))
+    problems = list(preflight.check_inventory(inventory(everyone=COMET | variables)))
     assert [problem.warning for problem in problems] == [False] * count

@@ -34,7 +34,7 @@ ZYPPER_PLAN = "The following package is going to be REMOVED:\n  rival\n\n1 new p
 def test_zypper_installs_nothing_if_it_would_remove_a_package(tmp_path: Path) -> None:
     zypper = f'case "$*" in *--dry-run*) echo "{ZYPPER_PLAN}" ;; *) echo installed ;; esac'
     done = shell(platforms.install_command("zypper", ["tar"], 0), tmp_path, zypper=zypper)
-    assert (done.returncode, platforms.conflicts(done.stdout)) == (1, ["rival"]) and "installed" not in done.stdout
+    assert (done.returncode, platforms.parse_conflicting_packages(done.stdout)) == (1, ["rival"]) and "installed" not in done.stdout
 
 
 def test_dnf_protects_all_installed_packages(tmp_path: Path) -> None:
@@ -53,7 +53,7 @@ def test_dnf_protects_all_installed_packages(tmp_path: Path) -> None:
     ],
 )
 def test_conflicting_packages_are_found_in_the_output(output: str, names: str) -> None:
-    assert platforms.conflicts(output) == names.split()
+    assert platforms.parse_conflicting_packages(output) == names.split()
 
 
 @pytest.mark.parametrize(("age", "exit_code", "calls"), [(5, 0, "tar"), (5, 100, "tar update tar"), (500, 0, "update tar")])
@@ -114,7 +114,7 @@ def test_a_broken_sshd_stops_the_run_although_an_archive_could_replace_the_packa
     rocky = OldRocky()
     rocky.error = done.stdout
     with pytest.raises(SshdError, match="sshd -t now fails: OpenSSL version mismatch"):
-        rocky.provide("python", wanted(**PYTHON_ARCHIVE))
+        rocky.find_or_install_runtime("python", wanted(**PYTHON_ARCHIVE))
 
 
 def test_an_excluded_openssh_stops_the_run_instead_of_selecting_another_python():
@@ -124,7 +124,7 @@ def test_an_excluded_openssh_stops_the_run_instead_of_selecting_another_python()
         "Error: Unable to find a match: openssh-0:2-1.noarch"
     )
     with pytest.raises(ValueError, match="OpenSSH is excluded or locked"):
-        rocky.provide("python", wanted())
+        rocky.find_or_install_runtime("python", wanted())
     assert rocky.installs == ["python3.12"]
 
 
@@ -169,7 +169,7 @@ def test_the_real_apt_names_the_holder_of_the_lock_after_the_timeout(tmp_path, r
         fcntl.lockf(lock, fcntl.LOCK_EX)
         done = shell(platforms.install_command("apt-get", ["spark-ha-absent"], 0, lock_wait_s=0), tmp_path)
     assert done.returncode == 100
-    assert platforms.lock_holder(done.stderr).startswith(f"process {os.getpid()} (")
+    assert platforms.find_package_lock_holder(done.stderr).startswith(f"process {os.getpid()} (")
 
 
 @pytest.mark.parametrize(("release", "error"), [("debian 12", APT_LOCK), ("sles 15.6", ZYPPER_LOCK)])
@@ -179,7 +179,7 @@ def test_a_wait_for_a_lock_and_its_timeout_name_the_holder(monkeypatch, release,
     commands = []
     locked = OldRocky()
     locked.state = host(release)
-    locked.run = lambda command: commands.append(command) or (100, error)
+    locked.run_shell_command = lambda command: commands.append(command) or (100, error)
     with pytest.raises(ValueError, match="within 600 s, because process 812"):
         locked.install_packages(["haproxy"])
     assert ["lock_wait_s=600" in command for command in commands[1:]] == [False, True]

@@ -17,15 +17,15 @@ UBUNTU = host("ubuntu 22.04", "3.10")
 
 
 def pinned_python(version, machine="x86_64"):
-    return f"/opt/spark-ha/python-pinned-{python_builds.checksum(version, machine).removeprefix('sha256:')[:12]}/bin/python3"
+    return f"/opt/spark-ha/python-pinned-{python_builds.archive_checksum(version, machine).removeprefix('sha256:')[:12]}/bin/python3"
 
 
 @pytest.mark.parametrize("machine", ["x86_64", "aarch64"])
 def test_ubuntu_22_passes_preflight_with_the_build_for_its_architecture(machine):
     ubuntu = UBUNTU | {"machine": machine}
     assert problems(ubuntu) == []
-    assert runtimes.python_plan(ubuntu, wanted()).expected == pinned_python("3.12", machine)
-    assert runtimes.python_plan(ubuntu, wanted(python_version="3.13")).expected == pinned_python("3.13", machine)
+    assert runtimes.plan_python_runtime(ubuntu, wanted()).expected_path == pinned_python("3.12", machine)
+    assert runtimes.plan_python_runtime(ubuntu, wanted(python_version="3.13")).expected_path == pinned_python("3.13", machine)
 
 
 def test_another_architecture_needs_an_archive():
@@ -34,16 +34,18 @@ def test_another_architecture_needs_an_archive():
 
 
 def test_the_users_archive_takes_precedence():
-    assert runtimes.python_plan(UBUNTU, wanted(**PYTHON_ARCHIVE)).expected == UNPACKED
+    assert runtimes.plan_python_runtime(UBUNTU, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
     deployed = host("ubuntu 22.04", python_link=pinned_python("3.12"), pythons={pinned_python("3.12"): ["3.12", ""]})
-    assert runtimes.python_plan(deployed, wanted(**PYTHON_ARCHIVE)).expected == UNPACKED
+    assert runtimes.plan_python_runtime(deployed, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
     deployed["pythons"][UNPACKED] = ["3.13", ""]
-    assert runtimes.python_plan(deployed, wanted(**PYTHON_ARCHIVE)).found == UNPACKED
+    assert runtimes.plan_python_runtime(deployed, wanted(**PYTHON_ARCHIVE)).found == UNPACKED
 
 
 def test_a_controller_with_a_bundle_names_the_build_instead_of_downloading_it():
     (problem,) = problems(UBUNTU, required=need(cluster_bundle="/srv/bundle"))
-    assert python_builds.urls("3.12", "x86_64")[0] in problem.fix and python_builds.checksum("3.12", "x86_64") in problem.fix
+    assert (
+        python_builds.archive_urls("3.12", "x86_64")[0] in problem.fix and python_builds.archive_checksum("3.12", "x86_64") in problem.fix
+    )
     assert problems(UBUNTU, required=need(cluster_bundle="/srv/bundle", **PYTHON_ARCHIVE)) == []
 
 
@@ -51,35 +53,35 @@ def test_a_controller_with_a_bundle_names_the_build_instead_of_downloading_it():
 @pytest.mark.parametrize("build", [pinned_python("3.12"), "/opt/spark-ha/python-pinned-000000000000/bin/python3"])
 def test_a_host_keeps_a_current_or_former_build_when_another_python_is_installed(build, bundle):
     deployed = host("ubuntu 22.04", python_link=build, pythons={build: ["3.12", ""], "/usr/bin/python3.11": ["3.11", ""]})
-    assert runtimes.python_plan(deployed, wanted(cluster_bundle=bundle)).found == build
-    assert runtimes.python_plan(deployed, wanted(cluster_bundle=bundle, python_version="3.11")).found == "/usr/bin/python3.11"
+    assert runtimes.plan_python_runtime(deployed, wanted(cluster_bundle=bundle)).found == build
+    assert runtimes.plan_python_runtime(deployed, wanted(cluster_bundle=bundle, python_version="3.11")).found == "/usr/bin/python3.11"
 
 
 def test_a_host_moves_to_the_distributions_python_of_the_same_version():
     build = pinned_python("3.12")
     upgraded = host("ubuntu 24.04", "3.12", python_link=build, pythons={build: ["3.12", ""]})
-    assert runtimes.python_plan(upgraded, wanted()).found == "/usr/bin/python3"
+    assert runtimes.plan_python_runtime(upgraded, wanted()).found == "/usr/bin/python3"
 
 
 def test_the_build_follows_the_other_hosts_version():
     # Preflight has already unpacked the default build on the second host.
     unpacked = host("ubuntu 22.04", pythons={pinned_python("3.12"): ["3.12", ""]})
     hosts = cluster(UBUNTU, unpacked, host("debian 12", "3.11"))
-    assert runtime_versions.adjustments(*hosts)["python"] == {"h0": "3.11", "h1": "3.11"}
+    assert runtime_versions.version_overrides_by_host(*hosts)["python"] == {"h0": "3.11", "h1": "3.11"}
 
 
 def test_check_mode_announces_the_build():
     ubuntu = OldRocky(check_mode=True)
     ubuntu.state = UBUNTU
-    assert ubuntu.provide("python", wanted()) == pinned_python("3.12")
+    assert ubuntu.find_or_install_runtime("python", wanted()) == pinned_python("3.12")
     assert ubuntu.result["msg"].startswith("would install the pinned build of Python 3.12.")
 
 
 def test_the_build_replaces_packages_that_do_not_exist(monkeypatch):
     monkeypatch.setattr(Display(), "warning", lambda _: None)
-    monkeypatch.setattr(OldRocky, "_install_pinned_build", lambda _self, _wanted, plan, _fix: plan.archive)
+    monkeypatch.setattr(OldRocky, "_install_pinned_python", lambda _self, _wanted, plan, _fix: plan.archive)
     rocky = OldRocky()
-    assert rocky.provide("python", wanted(python_version="3.12")) == pinned_python("3.12")
+    assert rocky.find_or_install_runtime("python", wanted(python_version="3.12")) == pinned_python("3.12")
     assert rocky.installs == ["python3.12"]
 
 
@@ -91,17 +93,17 @@ class LocalUbuntu(OldRocky):
         self.root = str(root)
 
     @property
-    def survey(self):
-        pythons = survey.parse(self.run(survey.command(root=self.root))[1])["pythons"]
+    def host_survey(self):
+        pythons = survey.parse_survey(self.run_shell_command(survey.build_survey_script(root=self.root))[1])["pythons"]
         # The test's directory is private, which the survey reports as a defect.
         return host("ubuntu 22.04", pythons={path: [version, ""] for path, (version, _) in pythons.items() if path.startswith(self.root)})
 
-    def run(self, command):
+    def run_shell_command(self, command):
         done = subprocess.run(["sh", "-c", command], capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
     def unpack_archive(self, source, sha256, dest, program):
-        return self.run(runtimes.unpack_command(str(source), sha256, dest, program))[1]
+        return self.run_shell_command(runtimes.unpack_command(str(source), sha256, dest, program))[1]
 
 
 @pytest.fixture
@@ -111,7 +113,12 @@ def local_build(tmp_path, monkeypatch):
     program = tmp_path / "python3"
     program.write_text(f'#!/bin/sh\nexec {sys.executable} "$@"\n')
     program.chmod(0o755)
-    archive = tmp_path / "mirror" / python_builds.RELEASE / python_builds.urls(version, "x86_64")[0].rpartition("/")[2].replace("%2B", "+")
+    archive = (
+        tmp_path
+        / "mirror"
+        / python_builds.RELEASE
+        / python_builds.archive_urls(version, "x86_64")[0].rpartition("/")[2].replace("%2B", "+")
+    )
     archive.parent.mkdir(parents=True)
     with tarfile.open(archive, "w:gz") as tar:
         tar.add(program, "python/bin/python3")
@@ -127,12 +134,12 @@ def test_the_build_is_downloaded_once_and_the_run_says_so(local_build, monkeypat
     warnings = []
     monkeypatch.setattr(Display(), "warning", warnings.append)
     first, second = LocalUbuntu(request["root"]), LocalUbuntu(request["root"])
-    python = first.provide("python", request)
+    python = first.find_or_install_runtime("python", request)
     assert subprocess.check_output([python, "-c", "print(6 * 7)"], text=True) == "42\n"
     assert "installed the pinned build" in first.result["msg"]
-    assert second.provide("python", request) == python and second.result == {}
+    assert second.find_or_install_runtime("python", request) == python and second.result == {}
     assert len(warnings) == 1 and "python-build-standalone" in warnings[0]
-    assert first.run(runtimes.remove_command(request["root"], check_mode=False))[0] == 0
+    assert first.run_shell_command(runtimes.remove_runtimes_command(request["root"], check_mode=False))[0] == 0
     assert not Path(request["root"]).exists()
 
 
@@ -141,5 +148,5 @@ def test_a_wrong_download_installs_nothing_and_names_the_alternative(local_build
     archive.write_text("damaged")
     monkeypatch.setattr(Display(), "warning", lambda _: None)
     with pytest.raises(ValueError, match=r"pinned build .* cannot be used: .*damaged or replaced.*Instead, set python_archive") as raised:
-        LocalUbuntu(request["root"]).provide("python", request)
+        LocalUbuntu(request["root"]).find_or_install_runtime("python", request)
     assert "bundle" not in str(raised.value) and not (tmp_path / "root").exists()

@@ -17,7 +17,7 @@ VARIABLES = dict.fromkeys(spark_files.PUBLIC_PATHS, "") | {
 
 
 def modes(**changes: Any) -> dict[str, str]:
-    return {entry["path"]: f"{entry['group']} {entry['mode']}" for entry in spark_files._directories(VARIABLES | changes)}
+    return {entry["path"]: f"{entry['group']} {entry['mode']}" for entry in spark_files._directory_entries(VARIABLES | changes)}
 
 
 def test_only_submitters_can_enter_the_directories_until_security_is_turned_off() -> None:
@@ -45,5 +45,5 @@ def test_tmp_as_a_scratch_directory_causes_a_warning() -> None:
 
 
 def test_a_temporary_directory_is_private_after_a_reboot() -> None:
-    entries = spark_files._application_files(VARIABLES | {"spark_work_dir": "/tmp/my work"}, lambda *_, **__: "")
+    entries = spark_files._logging_and_workers_entries(VARIABLES | {"spark_work_dir": "/tmp/my work"}, lambda *_, **__: "")
     assert (entries[-1]["state"], entries[-1]["content"]) == ("file", 'd "/tmp/my work" 0750 spark submit -\n')

@@ -18,7 +18,7 @@ ARCHIVE = {"version": 3.12, "archive": "python.tar", "checksum": "a" * 64}
 
 
 def test_numbers_and_repeated_versions_are_accepted() -> None:
-    assert python_extras.versions([3.14, "3.14", {"version": "3.11"}, ARCHIVE]) == ["3.11", "3.12", "3.14"]
+    assert python_extras.listed_versions([3.14, "3.14", {"version": "3.11"}, ARCHIVE]) == ["3.11", "3.12", "3.14"]
 
 
 @pytest.mark.parametrize(
@@ -35,11 +35,11 @@ def test_numbers_and_repeated_versions_are_accepted() -> None:
 )
 def test_invalid_entries(entries: list[object], problem: str) -> None:
     with pytest.raises(python_extras.EntryError, match=problem):
-        python_extras.parse(entries)
+        python_extras.parse_entries(entries)
 
 
 def test_each_supported_platform_has_its_own_default_archive() -> None:
-    names = {extra.directory_name(machine) for extra in python_extras.parse(PYTHONS) for machine in MACHINES}
+    names = {extra.directory_name(machine) for extra in python_extras.parse_entries(PYTHONS) for machine in MACHINES}
     assert len(names) == len(PYTHONS) * len(MACHINES)
 
 
@@ -62,12 +62,12 @@ def test_retention(active: list[str] | None, recorded: list[str] | None, program
         "w": {"jobs": None, "extras": {"3.12": {"activated": 1, "retired_jobs": recorded, "programs": programs}}},
         "m": {"jobs": active, "applications": [{"id": "app", "name": "server on m"}], "extras": {}},
     }
-    assert python_extras.retention("3.12", probes, ["server on m"]) == expected
+    assert python_extras.find_retention_reason("3.12", probes, ["server on m"]) == expected
 
 
 def test_a_failed_installation_is_not_kept_for_active_jobs() -> None:
     probe = {"jobs": ["old"], "applications": [], "extras": {"3.12": {"activated": 0, "retired_jobs": None, "programs": []}}}
-    assert python_extras.retention("3.12", {"m": probe}, []) is None
+    assert python_extras.find_retention_reason("3.12", {"m": probe}, []) is None
 
 
 def test_only_the_recent_pythons_of_spark_3_5_need_setuptools() -> None:
@@ -100,13 +100,15 @@ def test_only_missing_data_needs_a_variable(tmp_path: Path, monkeypatch: pytest.
     missing = str(tmp_path / "missing")
     monkeypatch.setattr(python_relocation, "ZONE_DIRECTORIES", (missing, present))
     monkeypatch.setattr(python_relocation, "CA_FILES", (missing,))
-    assert python_relocation.required_variables(missing, present, [missing, present]) == {}
-    assert python_relocation.required_variables(missing, missing, [missing]) == {"SSL_CERT_FILE": "", "PYTHONTZPATH": present}
+    assert python_relocation.required_environment_variables(missing, present, [missing, present]) == {}
+    assert python_relocation.required_environment_variables(missing, missing, [missing]) == {"SSL_CERT_FILE": "", "PYTHONTZPATH": present}
 
 
 def test_a_job_can_override_the_repaired_paths(tmp_path: Path) -> None:
     variables = {"SSL_CERT_FILE": "/host.pem", "PYTHONTZPATH": "/zones"}
-    changes = [python_relocation.write_defaults(tmp_path / "paths.pth", variables, check_mode) for check_mode in (True, False, False)]
+    changes = [
+        python_relocation.write_environment_pth_file(tmp_path / "paths.pth", variables, check_mode) for check_mode in (True, False, False)
+    ]
     assert changes == [True, True, False]
     code = "import os, site; site.addsitedir('.'); print(os.environ['SSL_CERT_FILE'], os.environ['PYTHONTZPATH'])"
     output = subprocess.check_output([sys.executable, "-S", "-c", code], cwd=tmp_path, env={"SSL_CERT_FILE": "/job.pem"}, text=True)

@@ -14,7 +14,7 @@ import yaml
 from ansible.module_utils.testing import patch_module_args
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import unit_script
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import quote_unit_script
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER
 from ansible_collections.spark_ha.standalone.plugins.modules import recovery_marker
 
@@ -42,7 +42,7 @@ def test_any_master_marks_an_existing_cluster(tmp_path: Path, capsys: pytest.Cap
 def test_the_unit_fails_without_the_marker(tmp_path: Path) -> None:
     marker = tmp_path / "my recovery"
     guard = yaml.safe_load((ROOT / "roles/spark_master/vars/main.yml").read_text())["_spark_master_guard"]
-    command = shlex.split(unit_script(guard.replace("sleep 2", "true"), marker=marker))
+    command = shlex.split(quote_unit_script(guard.replace("sleep 2", "true"), marker=marker))
     failed = subprocess.run(command, capture_output=True, text=True, check=False)
     assert failed.returncode == 1 and f"{marker} is missing" in failed.stderr
     marker.touch()

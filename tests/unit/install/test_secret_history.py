@@ -8,8 +8,12 @@ from functools import partial
 import bcrypt
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import current_master, current_secrets, with_secret_history
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
+from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import (
+    add_secret_history,
+    current_secrets,
+    find_master_with_current_secrets,
+)
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, pem, selection
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES
 from sparkd.core import retired_keys
@@ -51,10 +55,10 @@ class Hosts:
             current = {"known": list(deployed["secrets"].values()), "allows_overlap": True}
         elif current["problem"]:
             raise RejectedError(current["problem"])
-        chosen = sparkd_secret_set(current["known"], given, rotate, self.now_s, overlap_s if current["allows_overlap"] else 0)
-        chosen = sparkd_secure_set(chosen, current["known"], given, rotate, users or {}, built_in)
+        chosen = build_base_secret_set(current["known"], given, rotate, self.now_s, overlap_s if current["allows_overlap"] else 0)
+        chosen = add_secure_cluster_secrets(chosen, current["known"], given, rotate, users or {}, built_in)
         if not old_checkout:
-            chosen = with_secret_history(chosen, deployed, self.now_s)
+            chosen = add_secret_history(chosen, deployed, self.now_s)
             self.versions |= {host: chosen["versions"] for host in (*MASTERS, "w") if host not in absent}
         for secrets in deployed["secrets"].values():
             secrets |= {
@@ -78,7 +82,7 @@ def test_the_next_run_keeps_a_change_that_a_master_missed(absent, change):
     hosts.now_s = 5  # Another controller's clock may be behind.
     changed = hosts.deploy(absent, **change)
     assert changed["versions"] != hosts.first["versions"]
-    assert current_master(hosts.secrets) == {"host": "b" if absent == "a" else "a", "problem": ""}
+    assert find_master_with_current_secrets(hosts.secrets) == {"host": "b" if absent == "a" else "a", "problem": ""}
     assert hosts.deploy() == hosts.deploy() == changed | {"zookeeper_changed": False}
 
 
@@ -88,10 +92,10 @@ def test_an_ended_overlap_stays_ended(absent):
     rotated = hosts.deploy(rotate=["rest"])
     ended = hosts.deploy(absent, overlap_s=0)
     assert hosts.first["rest"] in rotated["rest_keys"] and hosts.first["rest"] not in hosts.deploy()["rest_keys"]
-    stored = retired_keys.as_revocations(key_history(rotated))
-    assert retired_keys.expiry_times(stored, []) == {key_id(hosts.first): 1002 + 3600}
-    stored = retired_keys.as_revocations(key_history(ended)) + stored
-    assert retired_keys.expiry_times(stored, key_history(rotated)) == {key_id(hosts.first): 0}
+    stored = retired_keys.to_revocations(key_history(rotated))
+    assert retired_keys.key_expiry_times(stored, []) == {key_id(hosts.first): 1002 + 3600}
+    stored = retired_keys.to_revocations(key_history(ended)) + stored
+    assert retired_keys.key_expiry_times(stored, key_history(rotated)) == {key_id(hosts.first): 0}
 
 
 @each_absent
@@ -108,13 +112,13 @@ def test_revocations_removed_users_and_the_users_secrets_are_kept(absent, built_
 @each_absent
 def test_the_inventory_or_a_backup_can_install_an_earlier_key(absent):
     hosts = Hosts()
-    stored = retired_keys.as_revocations(key_history(hosts.deploy(rotate=["rest"], overlap_s=0)))
+    stored = retired_keys.to_revocations(key_history(hosts.deploy(rotate=["rest"], overlap_s=0)))
     restored = hosts.deploy(absent, rest=hosts.first["rest"])
     assert hosts.deploy() == restored and restored["rest"] == hosts.first["rest"]
-    assert stored and not retired_keys.expiry_times(stored, key_history(restored))
+    assert stored and not retired_keys.key_expiry_times(stored, key_history(restored))
     rebuilt = Hosts()
     rebuilt.now_s = hosts.now_s
-    assert not retired_keys.expiry_times(stored, key_history(rebuilt.deploy(rest=hosts.first["rest"])))
+    assert not retired_keys.key_expiry_times(stored, key_history(rebuilt.deploy(rest=hosts.first["rest"])))
 
 
 @each_absent
@@ -133,7 +137,7 @@ def test_a_difference_without_a_record_needs_a_new_value(absent):
     hosts.deploy(absent)
     with pytest.raises(RejectedError, match=rf"signing key differs .*\({absent}\).*sparkd_rotate=rest.*sparkd_zookeeper_secret"):
         hosts.deploy()
-    assert not current_master(hosts.secrets)["host"]
+    assert not find_master_with_current_secrets(hosts.secrets)["host"]
     repaired = hosts.deploy(rotate=["rest"], zookeeper=OTHER)
     assert repaired["rest_keys"].split() == [repaired["rest"]] and not repaired["zookeeper_changed"]
     assert {key.id for key in key_history(repaired) if key.end_s == 0} == {key_id(hosts.first), key_id(changed)}
@@ -162,8 +166,8 @@ def test_the_only_reachable_master_does_not_spread_outdated_secrets(old_checkout
     with pytest.raises(RejectedError, match=r"on a is outdated according to w.*repair b, c"):
         hosts.deploy("bc")
     hosts.deploy("bcw")  # No host of this run has a record of the rotation.
-    hosts.secrets["a"]["revocations"] = json.dumps([encode(one) for one in retired_keys.as_revocations(key_history(rotated))])
-    assert "according to the state store" in current_master({"a": hosts.secrets["a"]})["problem"]
+    hosts.secrets["a"]["revocations"] = json.dumps([encode(one) for one in retired_keys.to_revocations(key_history(rotated))])
+    assert "according to the state store" in find_master_with_current_secrets({"a": hosts.secrets["a"]})["problem"]
     assert hosts.deploy()["rest_keys"] == rotated["rest_keys"]
 
 
@@ -191,11 +195,14 @@ def test_an_interrupted_rotation_is_finished_once_a_master_has_the_new_key(reach
 @pytest.mark.parametrize("generated", [True, False])
 def test_masters_with_different_cas_need_a_decision(absent, kind, generated):
     now = datetime.now(UTC)
-    old, new = (authority.generate(title, now).pem for title in ("old", "new"))
+    old, new = (authority.generate_ca(title, now).pem_text for title in ("old", "new"))
     current = {"stored" if generated else "trusted": {kind: new}}
     hosts = [selection.Host(name, **({"stored": {kind: old}} if name == absent else current)) for name in MASTERS]
     with pytest.raises(pem.CertificateError, match=f"no record shows.*certificates_rotate={kind}_ca"):
-        selection.select(kind, "", hosts, [], "lab", now)
-    assert selection.select(kind, new, hosts, [], "lab", now) == new
-    assert selection.select(kind, "", hosts, [f"{kind}_ca"], "lab", now) not in (old, new)
-    assert "CA differs" in current_master({name: {f"{kind}_ca": old if name == absent else new} for name in MASTERS})["problem"]
+        selection.select_or_generate_ca(kind, "", hosts, [], "lab", now)
+    assert selection.select_or_generate_ca(kind, new, hosts, [], "lab", now) == new
+    assert selection.select_or_generate_ca(kind, "", hosts, [f"{kind}_ca"], "lab", now) not in (old, new)
+    assert (
+        "CA differs"
+        in find_master_with_current_secrets({name: {f"{kind}_ca": old if name == absent else new} for name in MASTERS})["problem"]
+    )

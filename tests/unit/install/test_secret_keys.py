@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_secret, secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, find_secrets, is_secret
 from sparkd.shared import secret_keys
-from sparkd.shared.secret_keys import REDACTION_KEY, redact, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern, redact
 
-PATTERN = redaction_pattern({})
+PATTERN = build_redaction_pattern({})
 AZURE = "spark.hadoop.fs.azure"
 
 
@@ -41,7 +41,7 @@ AZURE = "spark.hadoop.fs.azure"
 )
 def test_a_name_denotes_a_credential(key: str) -> None:
     assert is_secret(key)
-    assert list(secrets_in(key, "/x7+Qz")) == ["/x7+Qz"]
+    assert list(find_secrets(key, "/x7+Qz")) == ["/x7+Qz"]
     assert re.search(PATTERN, key)
 
 
@@ -65,7 +65,7 @@ def test_a_name_denotes_a_credential(key: str) -> None:
     ],
 )
 def test_a_value_contains_a_credential(key: str, value: object) -> None:
-    assert list(secrets_in(key, value)) == ["hunter2"]
+    assert list(find_secrets(key, value)) == ["hunter2"]
     if type(value) is str:
         assert re.search(PATTERN, key) or re.search(PATTERN, value)
         assert "hunter2" not in redact(key) + redact(value)
@@ -108,7 +108,7 @@ def test_a_private_key_is_a_secret_under_any_name() -> None:
 
 
 def test_encrypted_text_remains_a_secret_when_it_is_written() -> None:
-    found = written({"a": Secret("x\n"), "b": ["y", Secret("x")], "spark.jars": Secret("x, y"), "c": "x"})
+    found = flatten_properties({"a": Secret("x\n"), "b": ["y", Secret("x")], "spark.jars": Secret("x, y"), "c": "x"})
     assert [name for name, value in found.items() if is_secret(name, value)] == ["a", "b", "spark.jars"]
 
 
@@ -129,8 +129,8 @@ def test_spark_shows_ordinary_names_and_values(text: str) -> None:
 
 def test_the_pattern_adds_encrypted_names_and_keeps_other_patterns() -> None:
     encrypted = {"spark.hadoop.my.seed": secret_keys.Secret("x"), "spark.driver.extraJavaOptions": secret_keys.Secret("-Dmy.salt=x")}
-    of_host = redaction_pattern(encrypted | {REDACTION_KEY: "account", "spark.plain": "x"})
-    pattern = redaction_pattern({REDACTION_KEY: r"(x)\1"}, of_host)
+    of_host = build_redaction_pattern(encrypted | {REDACTION_KEY: "account", "spark.plain": "x"})
+    pattern = build_redaction_pattern({REDACTION_KEY: r"(x)\1"}, of_host)
     names = ["spark.hadoop.my.seed", "my.seed", "my.salt", "spark.account", "spark.xx", "spark.myapp.apiKey"]
     assert [name for name in [*names, "spark.plain", "my.seeds"] if re.search(pattern, name)] == names
-    assert redaction_pattern({REDACTION_KEY: of_host}, of_host) == of_host
+    assert build_redaction_pattern({REDACTION_KEY: of_host}, of_host) == of_host

@@ -4,14 +4,14 @@ import json
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import current_secrets, with_secret_history
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set
+from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import add_secret_history, current_secrets
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secret_rotation
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import rotation_target
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import rotation_target_version
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR, Stage
 from sparkd.core import retired_keys
 from sparkd.core.codec import decode, encode
-from sparkd.core.revocations import fingerprint, merge
+from sparkd.core.revocations import fingerprint, merge_revocations
 
 MASTERS = ("a", "b", "c")
 HOSTS = (*MASTERS, "w")
@@ -41,8 +41,8 @@ class Hosts:
         }
         current = current_secrets(deployed, {"cluster": given}, rotate)
         assert not current["problem"], current["problem"]
-        chosen = sparkd_secret_set(current["known"], {"cluster": given}, rotate, self.now_s, 0)
-        first = with_secret_history(chosen, deployed, self.now_s, gradual, given)
+        chosen = build_base_secret_set(current["known"], {"cluster": given}, rotate, self.now_s, 0)
+        first = add_secret_history(chosen, deployed, self.now_s, gradual, given)
         return [first, *(first | first["rotation"][name] for name in ("send", "retire") if "rotation" in first)]
 
     def deploy(self, rotate=(), given="", absent="", writes=WRITES, gradual=True):
@@ -53,7 +53,7 @@ class Hosts:
         for values, host in [(values, host) for values in steps for host in online][:writes]:
             self.files[host] = {name: values[name] for name in FILES}
             if host in MASTERS:
-                merge(self.stored, retired_keys.as_revocations(self.history(host)), 0)
+                merge_revocations(self.stored, retired_keys.to_revocations(self.history(host)), 0)
             if agreed and gradual:
                 assert self.agree(online)
         return len(steps)
@@ -65,7 +65,7 @@ class Hosts:
         return self.files[host]["cluster"]
 
     def is_retired(self, secret, host):
-        return fingerprint(secret.encode()) in retired_keys.expiry_times(self.stored.values(), self.history(host))
+        return fingerprint(secret.encode()) in retired_keys.key_expiry_times(self.stored.values(), self.history(host))
 
     def accepted(self, host):
         listed = {self.sent(host), *filter(None, self.files[host]["cluster_accepted"].split(SEPARATOR))}
@@ -76,7 +76,7 @@ class Hosts:
 
     def only_secret(self):
         (secret,) = set().union(*map(self.accepted, HOSTS))
-        assert not any(rotation_target(files["versions"]) or files["cluster_accepted"] for files in self.files.values())
+        assert not any(rotation_target_version(files["versions"]) or files["cluster_accepted"] for files in self.files.values())
         return secret
 
 
@@ -93,7 +93,7 @@ def test_the_next_run_completes_an_interrupted_rotation(writes, options):
     hosts = Hosts()
     old = hosts.only_secret()
     hosts.deploy(**options, writes=writes)
-    assert any(rotation_target(files["versions"]) for files in hosts.files.values()) == (writes < WRITES)
+    assert any(rotation_target_version(files["versions"]) for files in hosts.files.values()) == (writes < WRITES)
     hosts.deploy(given=options.get("given", ""))
     assert hosts.only_secret() == options.get("given", hosts.sent("a")) != old
     assert hosts.is_retired(old, "a")
@@ -216,4 +216,4 @@ def leader(worker_stage="SENDS", masters=("a", "b")):
     ],
 )
 def test_only_connected_daemons_delay_a_rotation(reports, expected):
-    assert secret_rotation.obstacles(reports, 7, Stage.SENDS) == expected
+    assert secret_rotation.describe_stage_blockers(reports, 7, Stage.SENDS) == expected

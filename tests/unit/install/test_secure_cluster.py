@@ -9,7 +9,7 @@ import bcrypt
 import pytest
 from secure_inventories import HASH, PORTS
 
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secure_accounts, web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
 from sparkd.http.security import auth
@@ -21,8 +21,8 @@ MASTER = "spark-master:x:477:477::/var/lib/spark-master:/usr/sbin/nologin\nspark
 
 def test_a_hash_is_replaced_only_if_the_password_changed() -> None:
     users = {"ada": {"password": "old", "role": "operator"}, "bob": {"password": 1234}, "eve": {"password_hash": HASH}}
-    ada, bob, eve = web_logins.users_file(
-        web_logins.logins(users), f"ada:{HASH}:viewer\nbob:{HASH}:viewer\ngone:{HASH}:viewer"
+    ada, bob, eve = web_logins.format_users_file(
+        web_logins.parse_logins(users), f"ada:{HASH}:viewer\nbob:{HASH}:viewer\ngone:{HASH}:viewer"
     ).splitlines()
     assert (ada, eve) == (f"ada:{HASH}:operator", f"eve:{HASH}:viewer")
     assert bcrypt.checkpw(b"1234", bob.split(":")[1].encode())
@@ -43,7 +43,7 @@ def test_a_hash_is_replaced_only_if_the_password_changed() -> None:
 )
 def test_an_invalid_login_is_rejected_without_showing_its_password(name: str, entry: Any, message: str) -> None:
     with pytest.raises(ValueError, match=message) as error:
-        web_logins.logins({name: entry})
+        web_logins.parse_logins({name: entry})
     assert "hidden" not in str(error.value)
 
 
@@ -51,14 +51,14 @@ def test_an_invalid_login_is_rejected_without_showing_its_password(name: str, en
 @pytest.mark.parametrize("padding", ["", "="])
 def test_sparkd_accepts_the_tokens(length: int, padding: str) -> None:
     key = b"\xfb" * length
-    auth.verify(web_logins.token(base64.urlsafe_b64encode(key).decode().rstrip(padding), "monitoring", "viewer"), key, 0)
+    auth.verify_token(web_logins.sign_cluster_token(base64.urlsafe_b64encode(key).decode().rstrip(padding), "monitoring", "viewer"), key, 0)
 
 
 OPEN_SECRETS = {"cluster": "old-cluster", "rest": "old-rest", "zookeeper": "old-zookeeper", "rest_keys": "old-rest\nolder-rest 999\n"}
 
 
 def test_a_secure_cluster_keeps_no_secret_of_an_open_cluster() -> None:
-    chosen = sparkd_secret_set([OPEN_SECRETS], {"cluster": "new-cluster"}, (), 0, 60, secure=True)
+    chosen = build_base_secret_set([OPEN_SECRETS], {"cluster": "new-cluster"}, (), 0, 60, secure=True)
     assert not {chosen[name] for name in ("cluster", "rest", "zookeeper")} & set(OPEN_SECRETS.values())
     assert (chosen["cluster"], chosen["rest_keys"]) == ("new-cluster", f"{chosen['rest']}\n")
     assert (chosen["previous_zookeeper"], chosen["zookeeper_changed"], chosen["exposed_variables"]) == ("old-zookeeper", False, [])
@@ -66,20 +66,22 @@ def test_a_secure_cluster_keeps_no_secret_of_an_open_cluster() -> None:
 
 @pytest.mark.parametrize(("deployed", "secure"), [({}, False), ({"spark": "s"}, True), ({"users": "admin:hash:operator"}, True)])
 def test_other_runs_keep_the_secrets(deployed, secure) -> None:
-    chosen = sparkd_secret_set([OPEN_SECRETS | deployed], {}, (), 0, 60, secure)
+    chosen = build_base_secret_set([OPEN_SECRETS | deployed], {}, (), 0, 60, secure)
     assert chosen.items() >= OPEN_SECRETS.items()
     assert chosen["previous_zookeeper"] == ""
 
 
 def test_the_inventorys_secrets_of_an_open_cluster_are_named() -> None:
     given = {"cluster": "old-cluster\n", "rest": "new-rest", "zookeeper": "old-zookeeper"}
-    chosen = sparkd_secret_set([OPEN_SECRETS], given, (), 0, 60, secure=True)
+    chosen = build_base_secret_set([OPEN_SECRETS], given, (), 0, 60, secure=True)
     assert chosen["exposed_variables"] == ["sparkd_cluster_secret", "sparkd_zookeeper_secret"]
 
 
 def test_rotation_replaces_only_the_named_secret_and_tokens_follow_the_key() -> None:
     def run(known: list[Any], *rotate: str) -> dict[str, Any]:
-        return sparkd_secure_set(sparkd_secret_set(known, {}, rotate, 0, 60), known, {}, rotate, {"ada": {"password_hash": HASH}})
+        return add_secure_cluster_secrets(
+            build_base_secret_set(known, {}, rotate, 0, 60), known, {}, rotate, {"ada": {"password_hash": HASH}}
+        )
 
     def changed(*rotate: str) -> set[str]:
         return {name for name, value in run([first], *rotate).items() if value != first[name]}
@@ -109,12 +111,14 @@ def test_port_ranges_are_disjoint_and_wide_enough(change: dict[str, int], cores:
 
 
 def test_a_new_master_gets_both_accounts_and_skips_unknown_users() -> None:
-    assert secure_accounts.steps(SPARK, WANTED) == secure_accounts.Steps(True, True, True, ["spark", "spark-master", "ada"], ["bob"])
+    assert secure_accounts.plan_account_steps(SPARK, WANTED) == secure_accounts.Steps(
+        True, True, True, ["spark", "spark-master", "ada"], ["bob"]
+    )
 
 
 def test_existing_accounts_need_no_step() -> None:
     output = f"{SPARK}{MASTER}spark-submit:x:1000:spark,spark-master\n"
-    assert secure_accounts.steps(output, WANTED) == secure_accounts.Steps(False, False, False, [], ["bob"])
+    assert secure_accounts.plan_account_steps(output, WANTED) == secure_accounts.Steps(False, False, False, [], ["bob"])
 
 
 @pytest.mark.parametrize(
@@ -127,7 +131,7 @@ def test_existing_accounts_need_no_step() -> None:
 )
 def test_a_conflicting_id_is_rejected(entry: str, message: str) -> None:
     with pytest.raises(ValueError, match=message):
-        secure_accounts.steps(SPARK + entry, WANTED)
+        secure_accounts.plan_account_steps(SPARK + entry, WANTED)
 
 
 @pytest.mark.parametrize(
@@ -141,4 +145,4 @@ def test_a_conflicting_id_is_rejected(entry: str, message: str) -> None:
 )
 def test_only_recorded_members_leave_the_submit_group(recorded: str, expected: tuple[Any, ...]) -> None:
     output = f"{SPARK}spark-submit:x:900:spark,spark-master,ada,cy,dan\n{recorded}"
-    assert secure_accounts.unlisted(output, WANTED, "spark-master") == secure_accounts.Unlisted(*expected)
+    assert secure_accounts.find_unlisted_members(output, WANTED, "spark-master") == secure_accounts.Unlisted(*expected)

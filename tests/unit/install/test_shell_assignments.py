@@ -31,23 +31,23 @@ def inventory(line: str) -> model.Inventory:
 def test_all_readers_agree_with_bash(line: str) -> None:
     line = line.replace("X", NAME)
     expected = subprocess.check_output(["bash", "-c", f'{line}\nprintf %s "${NAME}"'], text=True)
-    assert effective._environment(inventory(line), "h")[NAME].value == expected
-    assert [entry.value for entry in owned.environment(inventory(line), "h") if entry.name == NAME] == [expected]
-    assert unit_paths.sandbox({"spark_environment_lines": [line]}, "shuffle")["mounts"] == [expected]
+    assert effective._effective_environment(inventory(line), "h")[NAME].value == expected
+    assert [entry.value for entry in owned.environment_settings(inventory(line), "h") if entry.name == NAME] == [expected]
+    assert unit_paths.unit_sandbox_settings({"spark_environment_lines": [line]}, "shuffle")["mounts"] == [expected]
 
 
 @pytest.mark.parametrize("line", ["[ -d /d ] && X=/d", "echo X=/d", "# X=/d", "X=$D/s", "X+=/d", 'X=/d"e', "X=/d\\", "A=$(env X=/d f)"])
 def test_an_uncertain_value_is_not_a_literal(line: str) -> None:
-    assert not any(value for _, value in shell_assignments.leading(line))
+    assert not any(value for _, value in shell_assignments.find_leading_assignments(line))
 
 
 @pytest.mark.parametrize("before", ["", "TZ=UTC "])
 def test_a_conflict_later_in_a_line_is_only_a_warning(before: str) -> None:
-    (problem,) = owned.check(inventory(f"export {before}SPARK_WORKER_INSTANCES=2"))
+    (problem,) = owned.check_conflicting_settings(inventory(f"export {before}SPARK_WORKER_INSTANCES=2"))
     assert problem.warning == bool(before)
 
 
 @pytest.mark.parametrize(("line", "follows"), [("# export PYSPARK_PYTHON=/p", True), ("[ -x /p ] && export PYSPARK_PYTHON=/p", False)])
 def test_a_commented_out_python_does_not_override_the_virtual_environment(line: str, follows: bool) -> None:
     variables = {"spark_environment": {}, "spark_environment_lines": [line], "spark_python": "/python", "cluster_python": "/python"}
-    assert spark_config.follows_virtual_environment(variables) == follows
+    assert spark_config.uses_active_virtualenv(variables) == follows

@@ -36,7 +36,7 @@ def test_only_missing_and_changed_jars_are_uploaded_and_unlisted_jars_are_remove
     same, changed, old = (write(root / f"extra-jars/{name}.jar", text) for name, text in (("a", "jar"), ("b", "drift"), ("old", "jar")))
     write(root / "jars/by-hand.jar", "jar")
     wanted = dict.fromkeys((same, changed, f"{root}/extra-jars/new.jar"), SHA256)
-    uploads, entries = spark_extras.jar_entries(wanted, host_state(root, *wanted), [str(root)])
+    uploads, entries = spark_extras.plan_jar_changes(wanted, host_state(root, *wanted), [str(root)])
     assert uploads == list(wanted)[1:]
     assert [entry["path"] for entry in entries if entry["state"] == "absent"] == [f"{root}/jars/old.jar", old]
 
@@ -48,47 +48,47 @@ def test_a_former_spark_version_keeps_its_jars_unless_another_release_replaces_t
     write(former / "extra-jars/sparkd-writes.jar", "jar")
     (former / "conf").symlink_to("/etc/spark")
     state = spark_extras.parse_state(subprocess.getoutput(spark_extras.state_query("/none", [str(former), str(extra)], [], str(tmp_path))))  # noqa: S605
-    _, entries = spark_extras.jar_entries({f"{former}/extra-jars/org.postgresql@postgresql-42.7.jar": SHA256}, state, state.never_main)
+    _, entries = spark_extras.plan_jar_changes({f"{former}/extra-jars/org.postgresql@postgresql-42.7.jar": SHA256}, state, state.never_main)
     assert {Path(entry["path"]).stem for entry in entries if entry["state"] == "absent"} == {"postgresql-42.1", "sparkd-writes", "unlisted"}
 
 
 def test_an_existing_jar_is_never_replaced(tmp_path: Path) -> None:
     write(tmp_path / "jars/a.jar", "jar")
     path = f"{tmp_path}/extra-jars/a.jar"
-    assert spark_extras.jar_entries({path: SHA256}, host_state(tmp_path, path)) == ([], [])
+    assert spark_extras.plan_jar_changes({path: SHA256}, host_state(tmp_path, path)) == ([], [])
     with pytest.raises(ValueError, match="already exists with different content"):
-        spark_extras.jar_entries({path: "0" * 64}, host_state(tmp_path, path))
+        spark_extras.plan_jar_changes({path: "0" * 64}, host_state(tmp_path, path))
 
 
 @pytest.mark.parametrize(("is_worker", "more"), [(True, ["/o/spark-3.5.9/extra-jars/b.jar"]), (False, [])])
 def test_jars_follow_spark_version_unless_they_name_versions(is_worker: bool, more: list[str]) -> None:
-    jars = spark_extras.jars(["files/a.jar", {"url": "https://h/b.jar?signature=1", "checksum": SHA256, "versions": ["3.5.9"]}])
-    paths = spark_extras.jar_paths(jars, VERSIONS | {"_spark_has_extra_versions": is_worker})
+    jars = spark_extras.parse_extra_jars(["files/a.jar", {"url": "https://h/b.jar?signature=1", "checksum": SHA256, "versions": ["3.5.9"]}])
+    paths = spark_extras.jars_by_install_path(jars, VERSIONS | {"_spark_has_extra_versions": is_worker})
     assert list(paths) == ["/o/spark-4.3.0/extra-jars/a.jar", *more]
 
 
 def test_a_download_is_verified_and_then_served_from_the_cache(tmp_path: Path) -> None:
     origin = Path(write(tmp_path / "a.jar", "damaged"))
-    (jar,) = spark_extras.jars([{"url": origin.as_uri(), "checksum": f"sha256:{SHA256}"}])
+    (jar,) = spark_extras.parse_extra_jars([{"url": origin.as_uri(), "checksum": f"sha256:{SHA256}"}])
     with pytest.raises(ArtifactError, match="checksum"):
-        spark_extras.download(jar, tmp_path / "cache")
+        spark_extras.download_jar(jar, tmp_path / "cache")
     origin.write_text("jar")
-    first = spark_extras.download(jar, tmp_path / "cache")
+    first = spark_extras.download_jar(jar, tmp_path / "cache")
     origin.unlink()
-    assert spark_extras.download(jar, tmp_path / "cache") == first == (first[0], SHA256)
+    assert spark_extras.download_jar(jar, tmp_path / "cache") == first == (first[0], SHA256)
 
 
 @pytest.mark.parametrize(
     ("parse", "given", "message"),
     [
-        (spark_extras.jars, ["https://user:hidden@h/a.jar"], "a.jar has no checksum"),
-        (spark_extras.jars, ["org.postgresql:postgresql:42.7.4"], "not a jar's file name"),
-        (spark_extras.jars, [{"src": "a.jar", "sha256": SHA256}], "unknown key sha256"),
-        (spark_extras.conf_files, {"../passwd": ""}, "not a plain file name"),
-        (spark_extras.conf_files, {"log4j2.properties": ""}, "spark_loggers"),
-        (spark_extras.conf_files, {"hive-site.xml": "files/hive-site.xml"}, "src: files/hive-site.xml"),
-        (spark_extras.conf_files, {"hive-site.xml": None}, "needs either src"),
-        (spark_extras.loggers, {"org.apache.kafka": "quiet"}, "'quiet'. Use one of"),
+        (spark_extras.parse_extra_jars, ["https://user:hidden@h/a.jar"], "a.jar has no checksum"),
+        (spark_extras.parse_extra_jars, ["org.postgresql:postgresql:42.7.4"], "not a jar's file name"),
+        (spark_extras.parse_extra_jars, [{"src": "a.jar", "sha256": SHA256}], "unknown key sha256"),
+        (spark_extras.parse_conf_files, {"../passwd": ""}, "not a plain file name"),
+        (spark_extras.parse_conf_files, {"log4j2.properties": ""}, "spark_loggers"),
+        (spark_extras.parse_conf_files, {"hive-site.xml": "files/hive-site.xml"}, "src: files/hive-site.xml"),
+        (spark_extras.parse_conf_files, {"hive-site.xml": None}, "needs either src"),
+        (spark_extras.parse_loggers, {"org.apache.kafka": "quiet"}, "'quiet'. Use one of"),
     ],
 )
 def test_invalid_entries_are_rejected(parse: Any, given: Any, message: str) -> None:
@@ -103,8 +103,8 @@ def variables(**given: Any) -> dict[str, Any]:
 
 def test_spark_redacts_the_properties_of_a_secret_file() -> None:
     xml = "<property><name>my.seed</name><value>x7</value></property><property><name>my.flag</name><value>true</value></property>"
-    files = spark_extras.conf_files({"core-site.xml": {"content": xml, "secret": True}})
-    entries = spark_files._configuration_files(
+    files = spark_extras.parse_conf_files({"core-site.xml": {"content": xml, "secret": True}})
+    entries = spark_files._configuration_entries(
         variables(), lambda _, properties: properties.get("spark.redaction.regex"), True, spark_extras.HostState(), files
     )
     (pattern,) = (entry["content"] for entry in entries if entry["path"] == "/c/spark-defaults.conf")
@@ -113,14 +113,14 @@ def test_spark_redacts_the_properties_of_a_secret_file() -> None:
 
 def test_the_directory_without_secrets_has_the_portable_defaults() -> None:
     inventory = variables(spark_defaults={"spark.db.password": "hidden", "spark.speculation": "true"})
-    entries = spark_files._configuration_files(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
+    entries = spark_files._configuration_entries(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
     (content,) = (entry["content"] for entry in entries if entry["path"] == "/c/without-secrets/portable-defaults.conf")
     assert "spark.speculation" in content and "hidden" not in content
 
 
 def test_an_encrypted_value_with_an_ordinary_name_is_not_portable() -> None:
     inventory = variables(spark_defaults={"spark.myapp.seed": Secret("hidden"), "spark.speculation": "true"})
-    entries = spark_files._configuration_files(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
+    entries = spark_files._configuration_entries(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
     (content,) = {entry["content"] for entry in entries if entry["path"].endswith("/portable-defaults.conf")}
     assert "spark.speculation" in content and "hidden" not in content
 
@@ -128,8 +128,8 @@ def test_an_encrypted_value_with_an_ordinary_name_is_not_portable() -> None:
 def test_only_files_from_the_inventory_are_removed(tmp_path: Path) -> None:
     write(tmp_path / ".extra-files", "old.xml\nkept.xml\n../outside\nspark-env.sh\n")
     write(tmp_path / "by-hand.xml", "")
-    files = spark_extras.conf_files({"kept.xml": "<a/>"})
-    entries = spark_files._configuration_files(variables(), lambda *_, **__: "", True, host_state(tmp_path), files)
+    files = spark_extras.parse_conf_files({"kept.xml": "<a/>"})
+    entries = spark_files._configuration_entries(variables(), lambda *_, **__: "", True, host_state(tmp_path), files)
     assert [entry["path"] for entry in entries if entry.get("state") == "absent" and entry["path"].startswith("/c/")] == [
         "/c/old.xml",
         "/c/without-secrets",
@@ -162,12 +162,12 @@ def test_the_shuffle_service_of_spark_3_uses_rocksdb_on_arm(machine: str, line: 
     ],
 )
 def test_file_without_secrets(name: str, text: str, public: str) -> None:
-    assert spark_secrets.file_without_secrets(name, text) == public
+    assert spark_secrets.redact_config_file(name, text) == public
 
 
 @pytest.mark.parametrize("lines", [["A=1", 'export DB_PASSWORD="x', 'y"'], ["A=1", "login \\", "DB_PASSWORD=x"]])
 def test_no_shell_line_is_public_if_a_secret_spans_lines(lines: list[str]) -> None:
-    assert spark_secrets.shell_without_secrets(lines) == []
+    assert spark_secrets.redact_shell_lines(lines) == []
 
 
 def test_the_state_lists_the_archives_of_all_installed_versions(tmp_path: Path) -> None:

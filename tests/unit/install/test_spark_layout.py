@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import spark_layout
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, seal
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, write_cache_record
 
 JARS = ["scala-library-2.13.18.jar", "zookeeper-3.9.5.jar", "zookeeper-jute-3.9.5.jar", "slf4j-api-2.0.17.jar", "hive-exec-2.3.10.jar"]
 PYPI = {
@@ -47,7 +47,7 @@ def pack(path: Path, members: dict[str, bytes]) -> Path:
 
 @pytest.mark.parametrize("members", [PYPI, APACHE])
 def test_both_forms_give_one_layout(tmp_path: Path, members: dict[str, bytes]) -> None:
-    sha256, facts = spark_layout.repack(pack(tmp_path / "in.tgz", members), tmp_path / "out.tar", "4.3.0", "a test")
+    sha256, facts = spark_layout.repack_distribution(pack(tmp_path / "in.tgz", members), tmp_path / "out.tar", "4.3.0", "a test")
     assert facts == {"scala_version": "2.13.18", "zookeeper_version": "3.9.5", "py4j_version": "0.10.9.9"}
     assert sha256 == hashlib.sha256((tmp_path / "out.tar").read_bytes()).hexdigest()
     with tarfile.open(tmp_path / "out.tar") as archive:
@@ -67,34 +67,34 @@ def test_both_forms_give_one_layout(tmp_path: Path, members: dict[str, bytes]) -
 
 def test_the_same_source_gives_the_same_tar(tmp_path: Path) -> None:
     source = pack(tmp_path / "in.tgz", PYPI)
-    first = spark_layout.repack(source, tmp_path / "a.tar", "4.3.0", "x")
-    assert spark_layout.repack(source, tmp_path / "b.tar", "4.3.0", "x") == first
+    first = spark_layout.repack_distribution(source, tmp_path / "a.tar", "4.3.0", "x")
+    assert spark_layout.repack_distribution(source, tmp_path / "b.tar", "4.3.0", "x") == first
 
 
 def test_the_zookeeper_tar_contains_only_the_required_jars(tmp_path: Path) -> None:
-    _, facts = spark_layout.repack(pack(tmp_path / "in.tgz", PYPI), tmp_path / "out.tar", "4.3.0", "x")
-    spark_layout.zookeeper_tar(tmp_path / "out.tar", tmp_path / "zk.tar", facts)
+    _, facts = spark_layout.repack_distribution(pack(tmp_path / "in.tgz", PYPI), tmp_path / "out.tar", "4.3.0", "x")
+    spark_layout.write_zookeeper_tar(tmp_path / "out.tar", tmp_path / "zk.tar", facts)
     with tarfile.open(tmp_path / "zk.tar") as archive:
         assert archive.getnames() == ["lib/zookeeper-3.9.5.jar", "lib/zookeeper-jute-3.9.5.jar", "lib/slf4j-api-2.0.17.jar", "RELEASE"]
 
 
 def test_another_version_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ArtifactError, match=r"spark_version is 4\.2\.0, but the distribution's directory is 'pyspark-4\.3\.0'"):
-        spark_layout.repack(pack(tmp_path / "in.tgz", PYPI), tmp_path / "out.tar", "4.2.0", "x")
+        spark_layout.repack_distribution(pack(tmp_path / "in.tgz", PYPI), tmp_path / "out.tar", "4.2.0", "x")
 
 
 def test_an_invalid_distribution_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ArtifactError, match="not a complete Spark distribution"):
-        spark_layout.repack(pack(tmp_path / "in.tgz", {"pyspark-4.3.0/setup.py": b""}), tmp_path / "out.tar", "4.3.0", "x")
+        spark_layout.repack_distribution(pack(tmp_path / "in.tgz", {"pyspark-4.3.0/setup.py": b""}), tmp_path / "out.tar", "4.3.0", "x")
     (tmp_path / "page.html").write_text("<html>not found</html>")
     with pytest.raises(ArtifactError, match="cannot be read as a tar archive"):
-        spark_layout.repack(tmp_path / "page.html", tmp_path / "out.tar", "4.3.0", "x")
+        spark_layout.repack_distribution(tmp_path / "page.html", tmp_path / "out.tar", "4.3.0", "x")
 
 
 @pytest.mark.parametrize("name", ["/etc/passwd", "pyspark-4.3.0/../../etc/passwd"])
 def test_members_that_escape_the_directory_are_rejected(name: str) -> None:
     with pytest.raises(ArtifactError, match="escapes its directory"):
-        spark_layout.member_target(name)
+        spark_layout.path_in_spark_home(name)
 
 
 def test_a_full_disk_is_not_reported_as_a_damaged_archive(tmp_path: Path) -> None:
@@ -102,15 +102,18 @@ def test_a_full_disk_is_not_reported_as_a_damaged_archive(tmp_path: Path) -> Non
     if not full.is_char_device():
         pytest.skip("not applicable: no /dev/full")
     with pytest.raises(ArtifactError, match="/dev lacks space"):
-        spark_layout.repack(pack(tmp_path / "in.tgz", PYPI), full, "4.3.0", "x")
+        spark_layout.repack_distribution(pack(tmp_path / "in.tgz", PYPI), full, "4.3.0", "x")
 
 
 def test_a_verified_package_is_recognized_in_the_cache(tmp_path: Path) -> None:
     package = tmp_path / "spark-4.2.1.tar"
-    assert not spark_layout.is_verified(tmp_path, "4.2.1")
+    assert not spark_layout.has_verified_package(tmp_path, "4.2.1")
     package.write_bytes(b"x")
-    for recipe, verified in ((f"layout {spark_layout.LAYOUT}, local 4.2.1 f", False), (f"{spark_layout.verified_recipe('4.2.1')}0", True)):
-        seal(package, hashlib.sha256(b"x").hexdigest(), {"recipe": recipe})
-        assert spark_layout.is_verified(tmp_path, "4.2.1") is verified
+    for recipe, verified in (
+        (f"layout {spark_layout.LAYOUT}, local 4.2.1 f", False),
+        (f"{spark_layout.verified_cache_key_prefix('4.2.1')}0", True),
+    ):
+        write_cache_record(package, hashlib.sha256(b"x").hexdigest(), {"recipe": recipe})
+        assert spark_layout.has_verified_package(tmp_path, "4.2.1") is verified
     package.write_bytes(b"damaged")
-    assert not spark_layout.is_verified(tmp_path, "4.2.1")
+    assert not spark_layout.has_verified_package(tmp_path, "4.2.1")

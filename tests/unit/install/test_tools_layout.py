@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack_archive
 
 PACKAGE = ROOT / "daemons" / "latchkeeper"
 AGENT = "latchkeeper/connect-timeout.jar"
@@ -27,7 +27,7 @@ def make_wheel(path: Path, **files: str) -> Path:
 
 def test_the_archive_is_reproducible_and_minimal(tmp_path: Path) -> None:
     wheel = make_wheel(tmp_path / "kazoo-1-py3-none-any.whl")
-    first, second = pack(PACKAGE, wheel), pack(PACKAGE, wheel)
+    first, second = pack_archive(PACKAGE, wheel), pack_archive(PACKAGE, wheel)
     assert first == second
     assert first.sha256.startswith(first.name.removeprefix("spark-ha-tools-").removesuffix(".tar"))
     with tarfile.open(fileobj=io.BytesIO(first.content)) as tar:
@@ -37,13 +37,13 @@ def test_the_archive_is_reproducible_and_minimal(tmp_path: Path) -> None:
 
 
 def test_the_archive_has_the_java_agent(tmp_path):
-    bundle = pack(PACKAGE, make_wheel(tmp_path / "kazoo-1-py3-none-any.whl"))
+    bundle = pack_archive(PACKAGE, make_wheel(tmp_path / "kazoo-1-py3-none-any.whl"))
     with tarfile.open(fileobj=io.BytesIO(bundle.content)) as tar:
         assert tar.extractfile(AGENT).read() == (PACKAGE.parent / AGENT).read_bytes()
 
 
 def test_the_command_runs_isolated(tmp_path: Path) -> None:
-    bundle = pack(PACKAGE, make_wheel(tmp_path / "kazoo-1-py3-none-any.whl"))
+    bundle = pack_archive(PACKAGE, make_wheel(tmp_path / "kazoo-1-py3-none-any.whl"))
     with tarfile.open(fileobj=io.BytesIO(bundle.content)) as tar:
         tar.extraction_filter = getattr(tarfile, "data_filter", None)
         tar.extractall(tmp_path)
@@ -63,8 +63,8 @@ def test_invalid_inputs_are_rejected(tmp_path: Path) -> None:
     broken = tmp_path / "kazoo-1-py3-none-any.whl"
     broken.write_bytes(b"not a zip")
     with pytest.raises(BundleError, match="is damaged"):
-        pack(PACKAGE, broken)
+        pack_archive(PACKAGE, broken)
     with pytest.raises(BundleError, match="points outside"):
-        pack(PACKAGE, make_wheel(tmp_path / "w.whl", **{"../evil.py": ""}))
+        pack_archive(PACKAGE, make_wheel(tmp_path / "w.whl", **{"../evil.py": ""}))
     with pytest.raises(BundleError, match="__main__"):
-        pack(tmp_path, broken)
+        pack_archive(tmp_path, broken)

@@ -8,14 +8,14 @@ import pytest
 import yaml
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import sandbox, uses
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import list_service_paths, unit_sandbox_settings
 
 ZOOKEEPER = {"zookeeper_data_dir": "/var/lib/zookeeper", "java_home": "/opt/java"}
 MASTER = {"spark_daemons": "sparkd", "spark_recovery_mode": "FILESYSTEM", "spark_recovery_directory": "/srv/recovery/"}
 
 
 def test_ordinary_paths_keep_the_strictest_sandbox() -> None:
-    found = sandbox({**ZOOKEEPER, "zookeeper_conf_dir": "/homework/zk"}, "zookeeper")
+    found = unit_sandbox_settings({**ZOOKEEPER, "zookeeper_conf_dir": "/homework/zk"}, "zookeeper")
     assert (found["protect_home"], found["private_tmp"], found["writable"]) == ("true", "true", ["/var/lib/zookeeper"])
 
 
@@ -31,24 +31,28 @@ def test_ordinary_paths_keep_the_strictest_sandbox() -> None:
     ],
 )
 def test_home_directories_become_visible(more: dict[str, Any]) -> None:
-    assert sandbox({**ZOOKEEPER, **more}, "zookeeper")["protect_home"] == "read-only"
+    assert unit_sandbox_settings({**ZOOKEEPER, **more}, "zookeeper")["protect_home"] == "read-only"
 
 
 def test_a_symlink_adds_the_mount_of_its_target() -> None:
     probed = {"/var/lib/zookeeper": {"real": "/disk1/zk", "mount": "/disk1"}}
-    assert sandbox({**ZOOKEEPER, "probed": probed}, "zookeeper")["mounts"] == ["/var/lib/zookeeper", "/opt/java/bin/java", "/disk1"]
+    assert unit_sandbox_settings({**ZOOKEEPER, "probed": probed}, "zookeeper")["mounts"] == [
+        "/var/lib/zookeeper",
+        "/opt/java/bin/java",
+        "/disk1",
+    ]
 
 
 def test_a_worker_can_write_below_usr_and_does_not_wait_for_event_logs() -> None:
     variables = {"spark_local_dir": ["/usr/local/spark/local", "/data"], "spark_history_dir": "file:///usr/local/events"}
-    found = sandbox(variables, "worker")
+    found = unit_sandbox_settings(variables, "worker")
     assert found["writable"] == ["/usr/local/spark/local", "/usr/local/events"]
     assert found["mounts"] == []
 
 
 def test_a_log_directory_in_tmp_is_not_hidden_from_the_master() -> None:
-    assert sandbox(MASTER, "master")["private_tmp"] == "true"
-    assert sandbox({**MASTER, "spark_log_dir": "/tmp/spark"}, "master")["private_tmp"] == "false"
+    assert unit_sandbox_settings(MASTER, "master")["private_tmp"] == "true"
+    assert unit_sandbox_settings({**MASTER, "spark_log_dir": "/tmp/spark"}, "master")["private_tmp"] == "false"
 
 
 @pytest.mark.parametrize(
@@ -56,12 +60,12 @@ def test_a_log_directory_in_tmp_is_not_hidden_from_the_master() -> None:
 )
 def test_only_a_local_recovery_directory_needs_no_marker(mount: str | None, shared: bool, guarded: bool) -> None:
     probed = {"/srv/recovery": {"mount": mount}} if mount else {}
-    marker = sandbox({**MASTER, "spark_recovery_shared": shared, "probed": probed}, "master")["recovery_marker"]
+    marker = unit_sandbox_settings({**MASTER, "spark_recovery_shared": shared, "probed": probed}, "master")["recovery_marker"]
     assert marker == ("/srv/recovery/.spark-ha-recovery" if guarded else "")
 
 
 def test_a_property_overrides_the_recovery_directory() -> None:
-    found = sandbox({**MASTER, "spark_daemon_properties": {"spark.deploy.recoveryDirectory": "/mnt/r"}}, "master")
+    found = unit_sandbox_settings({**MASTER, "spark_daemon_properties": {"spark.deploy.recoveryDirectory": "/mnt/r"}}, "master")
     assert (found["recovery_directory"], found["writable"]) == ("/mnt/r", ["/mnt/r"])
 
 
@@ -75,10 +79,10 @@ def test_the_roles_pass_every_variable_that_is_read(daemons: str) -> None:
             return super().get(key, default)
 
     for service in ("zookeeper", "latchkeeper", "master", "worker", "shuffle", "history"):
-        uses(Recording(MASTER, spark_daemons=daemons), service)
+        list_service_paths(Recording(MASTER, spark_daemons=daemons), service)
     assert read <= set(yaml.safe_load((ROOT / "roles/cluster/vars/main/units.yml").read_text())["cluster_unit_variables"])
 
 
 def test_an_application_service_can_write_to_the_warehouse_and_the_event_logs() -> None:
     variables = {"spark_history_dir": "/mnt/events", "spark_warehouse_dir": "/mnt/warehouse"}
-    assert set(variables.values()) <= set(sandbox(variables, "connect")["writable"])
+    assert set(variables.values()) <= set(unit_sandbox_settings(variables, "connect")["writable"])

@@ -16,9 +16,9 @@ from inventories import inventory, one
 from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import for_backup
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import select_secrets_for_backup
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import job_accounts, user_changes, user_files, web_logins
@@ -26,10 +26,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_registry import Registry
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import secrets_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import find_secrets_in_file
 from ansible_collections.spark_ha.standalone.plugins.modules import spark_users
-from ansible_collections.spark_ha.standalone.plugins.modules.spark_users import private_files
-from sparkd.config.users import parse
+from ansible_collections.spark_ha.standalone.plugins.modules.spark_users import plan_private_files
+from sparkd.config.users import parse_users_file
 from sparkd.core import codec, revocations
 from sparkd.http.security import auth
 
@@ -41,11 +41,11 @@ def deploy(before: Any = None, users: Any = USERS, rotate: Any = (), shared: boo
     """Return the secrets after a run. `shared` is None without separate users."""
     known = [before] if before else []
     built_in = {} if shared is None else {"shared": shared, "connect": True}
-    return sparkd_secure_set(sparkd_secret_set(known, given, rotate, 0, 0), known, given, rotate, users, built_in)
+    return add_secure_cluster_secrets(build_base_secret_set(known, given, rotate, 0, 0), known, given, rotate, users, built_in)
 
 
 def secrets(chosen: dict[str, Any]) -> dict[str, str]:
-    return {name: user.secret for name, user in parse(chosen["users"]).users.items() if user.secret}
+    return {name: user.secret for name, user in parse_users_file(chosen["users"]).users.items() if user.secret}
 
 
 def differing(first: dict[str, Any], second: dict[str, Any]) -> set[str]:
@@ -54,12 +54,12 @@ def differing(first: dict[str, Any], second: dict[str, Any]) -> set[str]:
 
 def test_each_user_has_its_own_secret_and_a_second_run_changes_nothing() -> None:
     first = deploy()
-    assert first["users"].count("\n") == 6 and not parse(first["users"]).invalid
+    assert first["users"].count("\n") == 6 and not parse_users_file(first["users"]).invalid
     assert list(secrets(first)) == ["spark-ha", "shared", "spark-connect", "ada", "bob"]
     assert len({*secrets(first).values(), first["daemons"]}) == 6 and secrets(first)["shared"] == first["spark"]
     assert deploy(first) == first and "shared_secrets" not in first
-    assert set(secrets(first).values()) <= secrets_of("users", first["users"], private=True)
-    assert Registry.parse(first["registry"]).key in secrets_of("user-registry.json", first["registry"], private=True)
+    assert set(secrets(first).values()) <= find_secrets_in_file("users", first["users"], private=True)
+    assert Registry.parse(first["registry"]).key in find_secrets_in_file("user-registry.json", first["registry"], private=True)
 
 
 def test_a_change_replaces_only_the_secrets_that_it_names() -> None:
@@ -68,7 +68,7 @@ def test_a_change_replaces_only_the_secrets_that_it_names() -> None:
     assert differing(first, deploy(first, USERS | {"ada": SUBMITTER | {"generation": 1}})) == {"ada"}
     assert differing(first, deploy(first, USERS | {"spark-connect": {"generation": 1}})) == {"spark-connect"}
     assert differing(first, deploy(first, rotate=["spark"])) == set(secrets(first))
-    assert parse(deploy(first, shared=False)["users"]).removed == {"shared"}
+    assert parse_users_file(deploy(first, shared=False)["users"]).removed == {"shared"}
 
 
 def test_a_generation_cannot_be_lowered_until_its_user_is_removed() -> None:
@@ -95,37 +95,40 @@ def test_a_retired_shared_secret_never_becomes_valid_again(shared: bool | None) 
 def test_only_the_removal_of_all_listed_users_is_reported_as_an_empty_inventory() -> None:
     def emptied(old: Any, new: Any) -> str:
         first = deploy(users=old)
-        return str(user_changes.emptied([first["users"]], deploy(first, new)["users"]))
+        return str(user_changes.describe_removal_of_all_users([first["users"]], deploy(first, new)["users"]))
 
     assert "all 2 users" in emptied(USERS, {})
     assert not emptied(USERS, {"bob": SUBMITTER}) and not emptied({}, USERS)
 
 
 def test_an_entry_for_a_built_in_user_does_not_remove_the_login_admin() -> None:
-    users = parse(deploy(users={"shared": {"queues": ["etl"]}})["users"]).users
+    users = parse_users_file(deploy(users={"shared": {"queues": ["etl"]}})["users"]).users
     assert users["shared"].queues == ("etl",) and users["admin"].password_hash and users["admin"].account == "spark-admin"
 
 
 def test_a_removed_user_stays_removed_and_returns_with_a_new_number() -> None:
     first = deploy()
     removed = deploy(deploy(first, {"bob": SUBMITTER}), {"bob": SUBMITTER})
-    assert parse(removed["users"]).removed == {"ada", "vic"}
+    assert parse_users_file(removed["users"]).removed == {"ada", "vic"}
     # An older backup must not make the number of the removed user valid again.
     again = deploy(removed, registry=first["registry"])
-    assert differing(first, again) == {"ada"} and not parse(again["users"]).removed
-    assert Registry.parse(again["registry"]).numbers()["ada"] == 6
+    assert differing(first, again) == {"ada"} and not parse_users_file(again["users"]).removed
+    assert Registry.parse(again["registry"]).current_user_numbers()["ada"] == 6
 
 
 @pytest.mark.parametrize("between", [{"ada": SUBMITTER}, {"vic": SUBMITTER}])
 def test_the_tokens_of_a_former_viewer_never_become_valid_again(between: dict[str, Any]) -> None:
     first = deploy()
-    own, plain = web_logins.user_token(first["rest"], parse(first["users"]).users["vic"]), web_logins.token(first["rest"], "vic", "viewer")
+    own, plain = (
+        web_logins.sign_user_token(first["rest"], parse_users_file(first["users"]).users["vic"]),
+        web_logins.sign_cluster_token(first["rest"], "vic", "viewer"),
+    )
     key, restored = base64.urlsafe_b64decode(first["rest"] + "=="), deploy(registry=first["registry"])
-    assert auth.read_listed(own, key, parse(restored["users"])).identity.name == "vic"
+    assert auth.verify_token_against_users(own, key, parse_users_file(restored["users"])).identity.name == "vic"
     for chosen in (removed := deploy(first, between), deploy(removed)):
         for token in (own, plain):
             with pytest.raises(auth.BadToken):
-                auth.read_listed(token, key, parse(chosen["users"]))
+                auth.verify_token_against_users(token, key, parse_users_file(chosen["users"]))
 
 
 def test_a_backup_restores_the_secrets_on_rebuilt_masters() -> None:
@@ -153,32 +156,34 @@ def test_turning_users_on_replaces_the_generated_secrets_and_off_keeps_the_regis
 def test_a_removed_login_stays_removed_without_separate_users() -> None:
     first = deploy(deploy(users={}, shared=None), {"vic": {}, "olga@x.org": {}, "prometheus": {}}, shared=None)
     removed = deploy(first, {"vic": {}}, shared=None)
-    assert "users" not in for_backup(removed)
-    rebuilt = deploy(None, {"vic": {}}, shared=None, logins=for_backup(removed)["logins"])
+    assert "users" not in select_secrets_for_backup(removed)
+    rebuilt = deploy(None, {"vic": {}}, shared=None, logins=select_secrets_for_backup(removed)["logins"])
     for chosen in (removed, deploy(removed, {"vic": {}}, shared=None), deploy(removed), rebuilt):
-        assert parse(chosen["users"]).removed == {"olga@x.org"}
-    assert not parse(deploy(removed, {"vic": {}, "olga@x.org": {}}, shared=None)["users"]).removed
-    assert not parse(deploy(first, {"vic": {}, "Olga@x.org": {}}, shared=None)["users"]).removed
-    assert parse(deploy(deploy(None, {"a@x": {}, "A@x": {}}, shared=None), {"a@x": {}}, shared=None)["users"]).removed == {"A@x"}
+        assert parse_users_file(chosen["users"]).removed == {"olga@x.org"}
+    assert not parse_users_file(deploy(removed, {"vic": {}, "olga@x.org": {}}, shared=None)["users"]).removed
+    assert not parse_users_file(deploy(first, {"vic": {}, "Olga@x.org": {}}, shared=None)["users"]).removed
+    assert parse_users_file(deploy(deploy(None, {"a@x": {}, "A@x": {}}, shared=None), {"a@x": {}}, shared=None)["users"]).removed == {"A@x"}
     with pytest.raises(ValueError, match="removed"):
-        access.listed_user("Olga@x.org", removed["users"])
+        access.find_listed_user("Olga@x.org", removed["users"])
 
 
 @pytest.mark.parametrize("subject", ["ada", "submitters", "spark-ha-probes"])
 def test_a_run_replaces_only_the_revoked_token_on_the_hosts(subject: str) -> None:
     first, known = deploy(), {}
-    key, listed = base64.urlsafe_b64decode(first["rest"] + "=="), parse(first["users"])
+    key, listed = base64.urlsafe_b64decode(first["rest"] + "=="), parse_users_file(first["users"])
 
     def run() -> dict[str, Any]:
         chosen = deploy(first | {"revocations": json.dumps(list(map(codec.encode, known.values())))})
-        files = json.loads(user_files.arguments(defaultdict(str, {"__sparkd_secrets": chosen}))["content"])["files"]
+        files = json.loads(user_files.build_module_arguments(defaultdict(str, {"__sparkd_secrets": chosen}))["content"])["files"]
         found = [chosen["operator_token"], chosen["viewer_token"], *(one["token"].strip() for one in files.values())]
-        return {one.subject: one for one in (auth.read_listed(token, key, listed).credential for token in found)}
+        return {one.subject: one for one in (auth.verify_token_against_users(token, key, listed).credential for token in found)}
 
     for step, kind in enumerate(("token", "token", "subject", "token", "subject")):
         before = run()
         name = subject if kind == "subject" else before[subject].id
-        revocations.merge(known, [revocations.Revocation(kind, name, 1_800_000_000_000 + 10 * step, keys=(before[subject].key_id,))], 0)
+        revocations.merge_revocations(
+            known, [revocations.Revocation(kind, name, 1_800_000_000_000 + 10 * step, keys=(before[subject].key_id,))], 0
+        )
         after = run()
         assert revocations.is_revoked(known, before[subject]) and not revocations.is_revoked(known, after[subject])
         assert after == run() == before | {subject: after[subject]}
@@ -186,7 +191,7 @@ def test_a_run_replaces_only_the_revoked_token_on_the_hosts(subject: str) -> Non
 
 def test_created_accounts_have_valid_and_distinct_names() -> None:
     names = ["ada", "Ada", "ada@example.com", "ada@example.org", "é", "a" * 27, "a" * 28]
-    accounts = list(map(web_logins.created_account, names))
+    accounts = list(map(web_logins.generated_account_name, names))
     assert accounts[0] == "spark-ada" and len(set(accounts)) == len(names)
     assert all(len(name) <= 32 and name.replace("-", "").isalnum() and name.isascii() and name.islower() for name in accounts)
 
@@ -219,13 +224,13 @@ SEPARATE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": 
     ],
 )
 def test_preflight_reports_each_mistake_once(users: dict[str, Any], more: dict[str, Any], text: str) -> None:
-    assert text in one(rules.check(inventory(everyone=SEPARATE | {"spark_web_users": users} | more))).problem
+    assert text in one(rules.run_inventory_checks(inventory(everyone=SEPARATE | {"spark_web_users": users} | more))).problem
 
 
 def test_preflight_accepts_valid_users() -> None:
     users = USERS | {"shared": {"queues": ["etl"]}, "dan@example.com": {"role": "operator", "account": "dan", "queues": "*"}}
     users |= dict.fromkeys(("auth0|123", "o'name@example.org", "-subject", "a_x.org#EXT#@y.org"), SUBMITTER)
-    assert rules.check(inventory(everyone=SEPARATE | {"spark_web_users": users, "spark_queues": {"etl": {}}})) == []
+    assert rules.run_inventory_checks(inventory(everyone=SEPARATE | {"spark_web_users": users, "spark_queues": {"etl": {}}})) == []
 
 
 LEADER = {"status": "ALIVE", "owners": {"app-1": "ada", "driver-2": "bob", "driver-3": ""}}
@@ -245,24 +250,24 @@ LEADER = {"status": "ALIVE", "owners": {"app-1": "ada", "driver-2": "bob", "driv
 def test_a_revocation_lists_the_work_of_that_user_and_needs_all_masters(change: dict[str, Any], lost: str) -> None:
     first = deploy()
     before, after = [first["users"].strip()], deploy(first, **change)["users"]
-    names = user_changes.revoked(before, after)
-    assert user_changes.lost_work(names, [{}, LEADER]).partition("work: ")[2].rstrip(".") == lost
-    assert ("unknown" in user_changes.lost_work(names, [{"status": "STANDBY"}])) == bool(lost)
-    user_changes.require_masters(before, first["users"], ["m2"])
-    user_changes.require_masters(before, after, [])
+    names = user_changes.find_revoked_users(before, after)
+    assert user_changes.describe_lost_work(names, [{}, LEADER]).partition("work: ")[2].rstrip(".") == lost
+    assert ("unknown" in user_changes.describe_lost_work(names, [{"status": "STANDBY"}])) == bool(lost)
+    user_changes.require_all_masters(before, first["users"], ["m2"])
+    user_changes.require_all_masters(before, after, [])
     with pytest.raises(ValueError, match="does not include m2"):
-        user_changes.require_masters([after, *before], after, ["m2"])
+        user_changes.require_all_masters([after, *before], after, ["m2"])
 
 
 def test_an_operator_has_the_connect_token_without_a_grant() -> None:
-    users = parse(deploy(users={"olga": {"role": "operator"}, "ada": SUBMITTER})["users"]).users
+    users = parse_users_file(deploy(users={"olga": {"role": "operator"}, "ada": SUBMITTER})["users"]).users
     assert "connect" in users["olga"].grants and not users["ada"].grants
 
 
 def test_a_former_connect_client_causes_a_warning_until_the_token_changes() -> None:
     first = deploy()
     changes = (USERS, {"ada": SUBMITTER}, {"spark-connect": {"generation": 1}}, {"bob": USERS["bob"] | {"generation": 1}})
-    warnings = [user_changes.connect_warning([first["users"]], deploy(first, users)["users"]) for users in changes]
+    warnings = [user_changes.connect_token_warning([first["users"]], deploy(first, users)["users"]) for users in changes]
     assert ["that bob had" in warning for warning in warnings] == [False, True, False, True]
 
 
@@ -271,7 +276,7 @@ def test_a_bundle_has_only_the_secrets_of_its_user() -> None:
     own = secrets(chosen)
 
     def granted(name: str, role: str = "operator") -> tuple[str, str, str]:
-        found = access.of_user(name, role, chosen["users"])
+        found = access.resolve_user_access(name, role, chosen["users"])
         return found.role, found.secret, found.connect
 
     assert granted("ada") == ("submitter", own["ada"], "") and granted("bob") == ("submitter", own["bob"], own["spark-connect"])
@@ -286,13 +291,18 @@ def test_a_bundles_token_is_kept_until_the_users_secret_changes() -> None:
     second = deploy(first, {"dan": {"role": "operator", "generation": 1}})
 
     def issued(current: str, chosen: dict[str, Any] | None) -> str:
-        user = access.of_user("dan", "operator", chosen["users"]).user if chosen else None
-        return str(tokens.issued_token(current, first["rest"], {"sub": "dan", "role": "operator"}, [], 0, user))
+        user = access.resolve_user_access("dan", "operator", chosen["users"]).user if chosen else None
+        return str(tokens.reuse_or_issue_token(current, first["rest"], {"sub": "dan", "role": "operator"}, [], 0, user))
 
     plain = issued("", None)
     token = issued(plain, first)
     assert plain != token == issued(token, first) != issued(token, second)
-    assert auth.read_listed(token, base64.urlsafe_b64decode(first["rest"] + "=="), parse(first["users"])).identity.name == "dan"
+    assert (
+        auth.verify_token_against_users(
+            token, base64.urlsafe_b64decode(first["rest"] + "=="), parse_users_file(first["users"])
+        ).identity.name
+        == "dan"
+    )
 
 
 def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None:
@@ -307,11 +317,11 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
         "cluster_is_worker",
     )
     variables = {"__sparkd_secrets": chosen, "spark_submit_group": "submit"}
-    given = user_files.arguments(dict.fromkeys(names, "") | variables, "a b\n", "token")
+    given = user_files.build_module_arguments(dict.fromkeys(names, "") | variables, "a b\n", "token")
     assert [entry["uid"] for entry in given["accounts"]] == [80000, 80001, 80002, 0, 80005] and given["retired"] == [80003]
     (tmp_path / "spark-gone").mkdir()
     accounts = [Account(**entry) for entry in given["accounts"]]
-    plan = {str(file.path.relative_to(tmp_path)): file for file in private_files(tmp_path, accounts, json.loads(given["content"]))}
+    plan = {str(file.path.relative_to(tmp_path)): file for file in plan_private_files(tmp_path, accounts, json.loads(given["content"]))}
     assert plan["spark-gone"].state == plan["ada/connect.env"].state == "absent"
     assert plan["ada/spark-defaults.conf"].content == f"a b\nspark.authenticate.secret {secrets(chosen)['ada']}\n"
     assert plan["ada/secret.opts"].content == f'"-Dspark.authenticate.secret={secrets(chosen)["ada"]}"\n'
@@ -324,7 +334,7 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
         ("root", "spark-ha", 0o440, ()),
     ]
     key = base64.urlsafe_b64decode(chosen["rest"] + "==")
-    identity = auth.read_listed((plan["ada/token"].content or "").strip(), key, parse(chosen["users"])).identity
+    identity = auth.verify_token_against_users((plan["ada/token"].content or "").strip(), key, parse_users_file(chosen["users"])).identity
     assert (identity.name, identity.role) == ("ada", "submitter")
 
 
@@ -360,17 +370,17 @@ def host() -> job_accounts.Host:
 )
 def test_an_existing_account_must_isolate_its_user(name: str, text: str) -> None:
     with pytest.raises(ValueError, match=text):
-        job_accounts.usable(host(), [Account("first", "ann"), Account("second", name)], ["spark"], required=True)
+        job_accounts.select_usable_accounts(host(), [Account("first", "ann"), Account("second", name)], ["spark"], required=True)
 
 
 def test_only_workers_need_every_existing_account() -> None:
     accounts = [Account("ann", "ann"), Account("bob", "missing")]
-    assert job_accounts.usable(host(), accounts, ["spark"], required=False) == accounts[:1]
+    assert job_accounts.select_usable_accounts(host(), accounts, ["spark"], required=False) == accounts[:1]
 
 
 def test_an_account_is_created_once_and_never_takes_over_an_id_or_a_name() -> None:
     def programs(name: str, uid: int, *retired: int) -> list[str]:
-        return [command[0] for command in job_accounts.creation(host(), Account("user", name, uid), retired)]
+        return [command[0] for command in job_accounts.account_creation_commands(host(), Account("user", name, uid), retired)]
 
     assert programs("spark-ada", 70001) == [] and programs("spark-bob", 70002) == ["groupadd", "useradd"]
     assert programs("spark-ada", 70005, 70001) == ["groupmod", "usermod", "groupadd", "useradd"]
@@ -380,15 +390,15 @@ def test_an_account_is_created_once_and_never_takes_over_an_id_or_a_name() -> No
 
 
 def test_only_the_created_account_of_a_removed_user_is_locked_once() -> None:
-    ((*command, shell, name),) = job_accounts.locking(host(), [1000, 70001, 70002])
+    ((*command, shell, name),) = job_accounts.account_lock_commands(host(), [1000, 70001, 70002])
     assert (command, name) == (["usermod", "--expiredate", "1", "--shell"], "spark-ada")
     locked = pwd.struct_passwd((name, "x", 70001, 70001, COMMENT, "", shell))
-    assert job_accounts.locking(job_accounts.Host(lambda _: locked, host().group, host().groups_of), [70001]) == []
+    assert job_accounts.account_lock_commands(job_accounts.Host(lambda _: locked, host().group, host().groups_of), [70001]) == []
 
 
 def test_a_removed_account_leaves_the_jobs_group_and_a_users_account_leaves_the_submit_group() -> None:
-    assert job_accounts.memberships(host(), [Account("ada", "spark-ada", 70001)], "jobs", "submit", "spark") == []
-    assert job_accounts.memberships(host(), [Account("mia", "mover")], "jobs", "submit", "spark") == [
+    assert job_accounts.group_membership_commands(host(), [Account("ada", "spark-ada", 70001)], "jobs", "submit", "spark") == []
+    assert job_accounts.group_membership_commands(host(), [Account("mia", "mover")], "jobs", "submit", "spark") == [
         ["gpasswd", "--members", "mover,spark", "jobs"],
         ["gpasswd", "--delete", "mover", "submit"],
     ]
@@ -401,7 +411,7 @@ def run_module(tmp_path, monkeypatch):
     monkeypatch.setattr(job_accounts, "Host", lambda *_: fake)
     monkeypatch.setattr(pwd, "getpwall", lambda: list(map(fake.user, ("root", "spark", "ann", "spark-ada"))))
     monkeypatch.setattr(spark_users.record, "FILE", str(tmp_path / "record"))
-    monkeypatch.setattr(spark_users, "apply", lambda *_, **__: Mock(changed=[]))
+    monkeypatch.setattr(spark_users, "apply_plan", lambda *_, **__: Mock(changed=[]))
 
     def run(check_mode=False, code=0, **given):
         module = Mock(check_mode=check_mode, get_bin_path=lambda name, **_: name, fail_json=Mock(side_effect=SystemExit))
@@ -447,8 +457,8 @@ def test_only_a_purge_deletes_accounts_and_only_created_accounts(run_module, pur
 def test_the_configuration_creates_the_accounts_and_withdraws_them_when_users_are_turned_off(separate, users):
     variables = defaultdict(str, {"cluster_secure": True, "spark_separate_users": separate, "__sparkd_secrets": deploy()})
     action = Mock(variables=variables, task_vars={"__preflight_host": {"facts": sample_facts(security={"user_files": True})}})
-    spark_configuration.ActionModule._ensure_users(action, [{"path": "/spark-defaults.conf", "content": "a b\n"}])
-    _, given = action.module.call_args.args
+    spark_configuration.ActionModule._sync_separate_users(action, [{"path": "/spark-defaults.conf", "content": "a b\n"}])
+    _, given = action.run_module.call_args.args
     assert {account["user"] for account in given.get("accounts", ())} == users
     assert json.loads(given.get("content", "{}")).get("defaults") == ("a b\n" if separate else None)
 
@@ -456,7 +466,7 @@ def test_the_configuration_creates_the_accounts_and_withdraws_them_when_users_ar
 def test_readers_can_read_a_file_that_other_groups_cannot(other_users) -> None:
     group, file = next(group for group in grp.getgrall() if group.gr_gid), other_users.directory / "file"
     plan = [files_plan.Wanted(file, content="text", mode=0o640, readers=(group.gr_name,))]
-    assert files_plan.apply(plan, check=False).changed and not files_plan.apply(plan, check=False).changed
+    assert files_plan.apply_plan(plan, check=False).changed and not files_plan.apply_plan(plan, check=False).changed
     assert other_users.succeeds(54321, "cat", file, gid=group.gr_gid)
     assert not other_users.succeeds(54321, "cat", file)
 
@@ -464,4 +474,4 @@ def test_readers_can_read_a_file_that_other_groups_cannot(other_users) -> None:
 @pytest.mark.parametrize("users", [{"shuffle": SUBMITTER}, {"eve": SUBMITTER | {"account": "spark-shuffle"}}])
 def test_no_user_gets_the_account_of_the_shuffle_service(users: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match="belongs to the shuffle service"):
-        web_logins.logins(users, separate=True)
+        web_logins.parse_logins(users, separate=True)

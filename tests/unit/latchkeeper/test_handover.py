@@ -16,7 +16,7 @@ from polling import DEADLINE_S
 
 from latchkeeper import record, rules, stop, zk
 from latchkeeper.config import Config
-from latchkeeper.process import Process, statuses
+from latchkeeper.process import Process, query_master_statuses
 from latchkeeper.rules import Latch
 from probes import proc
 
@@ -53,11 +53,11 @@ class Ensemble:
     def __exit__(self, *_: object) -> None:
         return
 
-    def latches(self) -> list[Latch]:
+    def list_latches(self) -> list[Latch]:
         return self.latches_now
 
-    def delete(self, latch: Latch) -> bool:
-        self.paused_at_delete = proc.all_stopped(self.pid)
+    def delete_latch(self, latch: Latch) -> bool:
+        self.paused_at_delete = proc.are_all_threads_stopped(self.pid)
         if self.failure:
             raise self.failure
         self.deleted.append(latch)
@@ -78,7 +78,7 @@ class Harness:
         self.ensemble = Ensemble(process.pid)
         monkeypatch.setattr(zk, "Election", self.ensemble)
         monkeypatch.setattr(zk, "connected_sessions", lambda _: {111, 222})
-        monkeypatch.setattr(stop, "statuses", self.ensemble.statuses)
+        monkeypatch.setattr(stop, "query_master_statuses", self.ensemble.statuses)
         self.config = Config(
             recovery_mode="ZOOKEEPER",
             page="h1:8080",
@@ -104,7 +104,7 @@ class Harness:
 
     def stop(self) -> str:
         """Stop the master, and verify that it has exited without being resumed."""
-        result = stop.stop(self.config, self.process.pid)
+        result = stop.stop_master(self.config, self.process.pid)
         self.code = self.process.wait(DEADLINE_S)
         assert not self.woken.exists()
         return result
@@ -140,7 +140,7 @@ def test_reused_pid_is_not_signaled_without_pidfd(harness: Harness, monkeypatch:
     missing_pidfd.disable(monkeypatch, "python-without-pidfd")
     earlier = Process(harness.process.pid)
     earlier.start -= 1
-    earlier.send(signal.SIGKILL)
+    earlier.send_signal(signal.SIGKILL)
     harness.process.terminate()
     assert harness.process.wait(DEADLINE_S) == -signal.SIGTERM
 
@@ -155,8 +155,8 @@ def test_a_slow_standby_is_queried_again(harness: Harness, monkeypatch: pytest.M
 def test_a_timeout_is_distinguished_from_a_refused_connection() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         endpoint = f"127.0.0.1:{silent.getsockname()[1]}"
-        assert statuses((endpoint,), 0.1) == {endpoint: rules.LATE}
-    assert "ConnectionRefusedError" in statuses((endpoint,), 10.0)[endpoint]
+        assert query_master_statuses((endpoint,), 0.1) == {endpoint: rules.LATE}
+    assert "ConnectionRefusedError" in query_master_statuses((endpoint,), 10.0)[endpoint]
 
 
 @pytest.mark.parametrize("failure", [zk.Unavailable("the session is LOST"), OSError("no"), RuntimeError("a bug")])
@@ -170,7 +170,7 @@ def test_the_master_is_killed_in_time_if_no_standby_takes_over(harness: Harness,
     harness.ensemble.takes_over = False
     clock = FakeTime()
     monkeypatch.setattr(stop, "time", clock)
-    monkeypatch.setattr(proc, "all_stopped", lambda _: True)
+    monkeypatch.setattr(proc, "are_all_threads_stopped", lambda _: True)
     assert harness.stop() == "handed over"
     assert harness.code == -signal.SIGKILL
     assert clock.slept_s == pytest.approx(harness.config.handover_timeout_s, abs=2 * stop.POLL_S)

@@ -44,21 +44,21 @@ def zookeeper():
 @pytest.fixture
 def election(zookeeper, monkeypatch):
     monkeypatch.setattr("kazoo.client.KazooClient", lambda **_: BlockingClient(zookeeper))
-    monkeypatch.setattr(zk, "serving", lambda *_: [("memory", 2181)])
+    monkeypatch.setattr(zk, "find_serving_servers", lambda *_: [("memory", 2181)])
     monkeypatch.setattr(zk.fourletter, "tls_files", lambda: None)
     return zk.Election("memory:2181", "/spark", timeout_s=1.0)
 
 
 def test_unchanged_latch_is_deleted_once(zookeeper, election):
-    [latch] = election.latches()
-    assert election.delete(latch)
+    [latch] = election.list_latches()
+    assert election.delete_latch(latch)
     assert not zookeeper.exists(LATCH)
-    assert not election.delete(latch)
+    assert not election.delete_latch(latch)
 
 
 @pytest.mark.parametrize("change", [{"version": 1}, {"czxid": 1}, {"ephemeralOwner": 2}], ids=["written", "recreated", "other_session"])
 def test_latch_that_changed_after_the_listing_is_kept(zookeeper, election, change):
-    [latch] = election.latches()
+    [latch] = election.list_latches()
     zookeeper.nodes[LATCH] = replace(zookeeper.nodes[LATCH], **change)
-    assert not election.delete(latch)
+    assert not election.delete_latch(latch)
     assert zookeeper.exists(LATCH)

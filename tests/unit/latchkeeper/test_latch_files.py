@@ -27,9 +27,9 @@ def test_stat() -> None:
 
 
 def test_a_zombie_with_threads_is_alive() -> None:
-    assert proc.Stat("Z", 1, 1).dead
-    assert not proc.Stat("Z", 7, 1).dead
-    assert not proc.Stat("T", 7, 1).dead
+    assert proc.Stat("Z", 1, 1).has_exited
+    assert not proc.Stat("Z", 7, 1).has_exited
+    assert not proc.Stat("T", 7, 1).has_exited
 
 
 @pytest.mark.skipif(sys.byteorder != "little", reason="not applicable: the samples are of a little-endian machine")
@@ -42,29 +42,29 @@ def test_tcp() -> None:
         "   0: 0000000000000000FFFF00000100007F:9C41 0000000000000000FFFF00005258A8C0:0885 01 0:0 00:0 0 1000 0 113 1 x\n"
         "   1: 00000000000000000000000001000000:9C42 00000000000000000000000001000000:0885 01 0:0 00:0 0 1000 0 114 1 x\n"
     )
-    assert proc.parse_tcp(head + four + listening) == [proc.Socket("127.0.0.1", 40000, "192.168.88.82", 2181, 111)]
-    assert [(s.local_ip, s.local_port, s.inode) for s in proc.parse_tcp(head + six + mapped)] == [
+    assert proc.parse_tcp_table(head + four + listening) == [proc.Socket("127.0.0.1", 40000, "192.168.88.82", 2181, 111)]
+    assert [(s.local_ip, s.local_port, s.inode) for s in proc.parse_tcp_table(head + six + mapped)] == [
         ("127.0.0.1", 40001, 113),
         ("::1", 40002, 114),
     ]
-    assert proc.parse_tcp("") == []
+    assert proc.parse_tcp_table("") == []
 
 
 def test_inodes() -> None:
-    assert proc.parse_inodes(["socket:[12]", "/dev/null", "pipe:[13]", "socket:[x]"]) == {12}
+    assert proc.parse_socket_inodes(["socket:[12]", "/dev/null", "pipe:[13]", "socket:[x]"]) == {12}
 
 
 def test_this_process() -> None:
     me = proc.read_stat(os.getpid())
     assert me is not None
-    assert not me.dead
+    assert not me.has_exited
     assert proc.read_stat(2**22 + 1) is None
     assert len(proc.boot_id()) == 36
-    assert 0 < proc.own_age() < 36000
+    assert 0 < proc.own_process_age_s() < 36000
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as client:
-        (found,) = proc.sockets_of(os.getpid(), [server.getsockname()[1]])
+        (found,) = proc.connections_to_ports(os.getpid(), [server.getsockname()[1]])
         assert (found.local_ip, found.local_port) == client.getsockname()
-        assert proc.sockets_of(os.getpid(), [1]) == []
+        assert proc.connections_to_ports(os.getpid(), [1]) == []
 
 
 def test_the_record_is_replaced_atomically_and_is_readable_without_root(tmp_path: Path) -> None:
@@ -92,7 +92,7 @@ def test_the_record_is_replaced_atomically_and_is_readable_without_root(tmp_path
 )
 def test_a_record_with_an_invalid_field_is_ignored(tmp_path: Path, change: dict[str, object]) -> None:
     path = tmp_path / "master.json"
-    path.write_text(json.dumps(json.loads(record.dump(RECORD)) | change))
+    path.write_text(json.dumps(json.loads(record.serialize_record(RECORD)) | change))
     assert record.load(str(path)) is None
 
 
@@ -106,8 +106,8 @@ def test_a_malformed_record_is_ignored(tmp_path: Path, raw: bytes) -> None:
 def test_config() -> None:
     given = {"recovery_mode": "ZOOKEEPER", "page": "h1:8080", "zookeeper": "h1:2181", "masters": ["h1:8080", "h2:8080"], "fence_delay_s": 1}
     read = config.parse(json.dumps(given).encode())
-    assert read.elects
-    assert read.others == ("h2:8080",)
+    assert read.uses_leader_election
+    assert read.other_master_endpoints == ("h2:8080",)
     assert read.fence_delay_s == 1.0
 
 
@@ -133,8 +133,8 @@ def test_an_invalid_configuration_is_rejected(text: str, reason: str) -> None:
 
 
 def test_servers_of_a_connect_string() -> None:
-    assert config.servers("h1:2181,h2,[::1]:2182/some/where") == (("h1", 2181), ("h2", 2181), ("::1", 2182))
-    assert config.servers("[::1]") == (("::1", 2181),)
+    assert config.parse_connect_string("h1:2181,h2,[::1]:2182/some/where") == (("h1", 2181), ("h2", 2181), ("::1", 2182))
+    assert config.parse_connect_string("[::1]") == (("::1", 2181),)
     for broken in ("", "h1:x", ":2181,h"):
         with pytest.raises(config.ConfigError):
-            config.servers(broken)
+            config.parse_connect_string(broken)

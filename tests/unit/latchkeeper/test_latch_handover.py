@@ -19,9 +19,9 @@ OWN, OTHER = Latch("_c_1-latch-0000000004", 0x111, 7, 0), Latch("_c_2-latch-0000
 
 @pytest.fixture
 def leader(tmp_path, monkeypatch):
-    """The leader's process and configuration, and the election, whose `delete` the test supplies."""
+    """The leader's process and configuration, and the election, whose `delete_latch` the test supplies."""
     config = Config("ZOOKEEPER", "own:8080", masters=("own:8080", "other:8080"), record=str(tmp_path / "master.json"))
-    election = SimpleNamespace(latches=lambda: [OWN, OTHER])
+    election = SimpleNamespace(list_latches=lambda: [OWN, OTHER])
     monkeypatch.setattr(zk, "Election", lambda *_, **__: contextlib.nullcontext(election))
     monkeypatch.setattr(zk, "connected_sessions", lambda _: {OWN.owner, OTHER.owner})
     with subprocess.Popen(["sleep", "600"]) as process:
@@ -36,7 +36,7 @@ def clock(monkeypatch):
     clock = SimpleNamespace(monotonic=lambda: sum(sleeps), sleep=sleeps.append)
     monkeypatch.setattr(fence, "time", clock)
     monkeypatch.setattr(stop, "time", clock)
-    monkeypatch.setattr(proc, "own_age", lambda: 0.0)
+    monkeypatch.setattr(proc, "own_process_age_s", lambda: 0.0)
     return clock
 
 
@@ -49,22 +49,22 @@ def test_handover_pauses_the_leader_deletes_its_latch_and_kills_it_last(leader, 
         return dict.fromkeys(endpoints, steps[-1])
 
     def delete(latch):
-        until(lambda: proc.all_stopped(leader.process.pid))
+        until(lambda: proc.are_all_threads_stopped(leader.process.pid))
         steps.append(latch)
         if response_lost:
             raise zk.Unavailable("connection lost")
 
-    monkeypatch.setattr(stop, "statuses", statuses)
-    leader.election.delete = delete
-    stop.stop(leader.config, leader.process.pid)
+    monkeypatch.setattr(stop, "query_master_statuses", statuses)
+    leader.election.delete_latch = delete
+    stop.stop_master(leader.config, leader.process.pid)
     assert steps == ["STANDBY", OWN, *([] if response_lost else ["RECOVERING", "ALIVE"])]
     assert leader.process.wait(DEADLINE_S) == -signal.SIGKILL
 
 
 def test_fence_deletes_only_the_dead_leaders_latch_after_the_delay(leader, clock):
     deleted = []
-    leader.election.delete = lambda latch: deleted.append((latch, clock.monotonic()))
+    leader.election.delete_latch = lambda latch: deleted.append((latch, clock.monotonic()))
     leader.process.kill()
     leader.process.wait()
-    fence.fence(leader.config)
+    fence.fence_dead_master(leader.config)
     assert deleted == [(OWN, 2.0)]

@@ -8,7 +8,17 @@ import pytest
 from latch_records import LEADER, RECORD
 
 from latchkeeper.record import Record
-from latchkeeper.rules import LATE, Latch, driver_refusal, election_order, fence, handover, own_latch, sessions_of, verdict
+from latchkeeper.rules import (
+    LATE,
+    Latch,
+    classify_recorded_process,
+    driver_loss_error,
+    election_order,
+    find_latch_of_sessions,
+    plan_fence,
+    plan_handover,
+    session_ids_for_addresses,
+)
 from probes.fourletter import parse_cons
 
 STANDBY = Latch("_c_99999999-latch-0000000004", owner=-222, czxid=31, version=0)
@@ -21,18 +31,18 @@ def test_latches_are_ordered_by_sequence_number_not_uuid() -> None:
 
 
 def test_a_dead_leader_is_fenced_after_the_delay() -> None:
-    plan = fence([STANDBY, LEADER], session=111, delay_s=2.0)
+    plan = plan_fence([STANDBY, LEADER], session=111, delay_s=2.0)
     assert (plan.nodes, plan.delay_s, plan.led) == ((LEADER,), 2.0, True)
 
 
 def test_a_dead_standby_is_fenced_immediately_without_affecting_the_leader() -> None:
-    plan = fence([STANDBY, LEADER], session=-222, delay_s=2.0)
+    plan = plan_fence([STANDBY, LEADER], session=-222, delay_s=2.0)
     assert (plan.nodes, plan.delay_s, plan.led) == ((STANDBY,), 0.0, False)
 
 
 def test_latches_of_other_sessions_are_never_deleted() -> None:
-    assert fence([STANDBY, LEADER], session=999, delay_s=2.0).nodes == ()
-    assert fence([], session=111, delay_s=2.0).nodes == ()
+    assert plan_fence([STANDBY, LEADER], session=999, delay_s=2.0).nodes == ()
+    assert plan_fence([], session=111, delay_s=2.0).nodes == ()
 
 
 @dataclass
@@ -44,18 +54,18 @@ class Client:
 
 def test_sessions_by_address_and_port() -> None:
     clients = [Client("10.0.0.1", 4000, 111), Client("10.0.0.2", 4000, 5), Client("10.0.0.1", 4001, None), Client("10.0.0.1", 4002, 6)]
-    assert sessions_of([("10.0.0.1", 4000), ("10.0.0.1", 4001)], clients) == {111}
+    assert session_ids_for_addresses([("10.0.0.1", 4000), ("10.0.0.1", 4001)], clients) == {111}
     line = (
         " /127.0.0.1:4000[1](queued=0,recved=3,sent=3,sid=0xffffffffffffff22,lop=PING,est=1,to=6000,lcxid=0x1,lzxid=0x2,lresp=1,llat=0)\n"
     )
-    assert sessions_of([("127.0.0.1", 4000)], parse_cons(line)) == {-222}
+    assert session_ids_for_addresses([("127.0.0.1", 4000)], parse_cons(line)) == {-222}
 
 
 def test_own_latch() -> None:
-    assert own_latch([LEADER, STANDBY], {111, 112}) == LEADER
-    assert own_latch([LEADER, STANDBY], {112}) is None
+    assert find_latch_of_sessions([LEADER, STANDBY], {111, 112}) == LEADER
+    assert find_latch_of_sessions([LEADER, STANDBY], {112}) is None
     newer = Latch("_c_1-latch-0000000012", owner=111, czxid=50, version=0)
-    assert own_latch([newer, LEADER], {111}) == newer
+    assert find_latch_of_sessions([newer, LEADER], {111}) == newer
 
 
 @pytest.mark.parametrize(
@@ -69,14 +79,14 @@ def test_own_latch() -> None:
     ],
 )
 def test_verdict(record: Record | None, boot: str, start: int | None, result: str) -> None:
-    assert verdict(record, boot, start) == result
+    assert classify_recorded_process(record, boot, start) == result
 
 
 PAGES = {"h2:8080": "STANDBY"}
 
 
 def test_handover() -> None:
-    assert handover(RECORD, "b", 50, 777, [STANDBY, LEADER], {111, -222}, PAGES).nodes == (LEADER,)
+    assert plan_handover(RECORD, "b", 50, 777, [STANDBY, LEADER], {111, -222}, PAGES).nodes == (LEADER,)
 
 
 @pytest.mark.parametrize(
@@ -99,23 +109,23 @@ def test_handover() -> None:
 def test_no_handover(
     change: dict[str, object], latches: list[Latch], live: set[int], pages: dict[str, str], reason: str, transient: bool
 ) -> None:
-    plan = handover(replace(RECORD, **change), "b", 50, 777, latches, live, pages)  # type: ignore[arg-type]
+    plan = plan_handover(replace(RECORD, **change), "b", 50, 777, latches, live, pages)  # type: ignore[arg-type]
     assert plan.nodes == ()
     assert reason in plan.refused
     assert plan.transient == transient
 
 
 def test_no_handover_without_a_record() -> None:
-    assert handover(None, "b", 50, 777, [LEADER, STANDBY], {111, -222}, PAGES).refused == "no latch session is recorded"
+    assert plan_handover(None, "b", 50, 777, [LEADER, STANDBY], {111, -222}, PAGES).refused == "no latch session is recorded"
 
 
 def test_driver_refusal() -> None:
     drivers = {f"driver-{n}": "SUBMITTED" for n in range(12)}
-    text = driver_refusal("ALIVE", drivers, accepted=False)
+    text = driver_loss_error("ALIVE", drivers, accepted=False)
     assert "driver-0 (SUBMITTED)" in text
     assert "and 2 more" in text
     assert "accept_driver_loss=true" in text
-    assert driver_refusal("ALIVE", drivers, accepted=True) == ""
-    assert driver_refusal("STANDBY", drivers, accepted=False) == ""
-    assert driver_refusal("", {}, accepted=False) == ""
-    assert driver_refusal("RECOVERING", {"d": "RUNNING"}, accepted=False)
+    assert driver_loss_error("ALIVE", drivers, accepted=True) == ""
+    assert driver_loss_error("STANDBY", drivers, accepted=False) == ""
+    assert driver_loss_error("", {}, accepted=False) == ""
+    assert driver_loss_error("RECOVERING", {"d": "RUNNING"}, accepted=False)

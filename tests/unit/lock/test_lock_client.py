@@ -96,7 +96,7 @@ def test_a_run_detects_that_its_lock_was_taken(tmp_path, expiry_s, force):
     assert bob.acquire(force) == Acquired(ann.holder if force else None)
     with pytest.raises(LockLostError, match="held by bob"):
         ann.renew()
-    shell(commands.remove(str(tmp_path / "a"), ann.holder))
+    shell(commands.build_remove_command(str(tmp_path / "a"), ann.holder))
     assert files(tmp_path) == dict.fromkeys("abc", "bob")
     bob.release()
     with pytest.raises(LockLostError, match="removed"):
@@ -136,5 +136,5 @@ def test_a_damaged_file_is_replaced(tmp_path, content):
 def test_terminal_line_endings_and_login_messages_are_ignored(tmp_path):
     ann = Run(tmp_path, "ann")
     ann.acquire()
-    output = "Welcome to host a, which has a long banner" + shell(commands.read(str(tmp_path / "a"))).replace("\n", "\r\n")
-    assert commands.parse(output).record.holder == ann.holder
+    output = "Welcome to host a, which has a long banner" + shell(commands.build_read_command(str(tmp_path / "a"))).replace("\n", "\r\n")
+    assert commands.parse_host_state(output).record.holder == ann.holder

@@ -34,7 +34,7 @@ def state(holder=None, uptime_s=1000, boot_id="first", now=86525, machine_id="m"
     ],
 )
 def test_which_records_block_a_run(host, relation, overridden, expected):
-    assert rules.blocker(host, lambda _: relation, overridden) == expected
+    assert rules.find_blocking_holder(host, lambda _: relation, overridden) == expected
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_which_records_block_a_run(host, relation, overridden, expected):
     ],
 )
 def test_when_the_lock_is_lost(states, complete, expected):
-    reason = rules.loss(ANN.token, {"a", "b"}, states, complete)
+    reason = rules.describe_lock_loss(ANN.token, {"a", "b"}, states, complete)
     assert expected in reason if expected else reason is None
 
 
@@ -61,7 +61,7 @@ def test_the_order_does_not_depend_on_inventory_names():
 
 
 def test_the_rejection_names_the_holder_and_the_options():
-    message = rules.rejection(ANN, state(ANN, 1010), wait_s=0)
+    message = rules.lock_held_error(ANN, state(ANN, 1010), wait_s=0)
     assert "ann on laptop (site.yml, pid 7) since 1970-01-02 00:00:00 UTC (2 min 5 s ago)" in message
     assert all(part in message for part in ("expires in 80 s", "lock_wait_s", "lock_break=true"))
-    assert "waited for lock_wait_s=30" in rules.rejection(ANN, state(ANN), wait_s=30)
+    assert "waited for lock_wait_s=30" in rules.lock_held_error(ANN, state(ANN), wait_s=30)

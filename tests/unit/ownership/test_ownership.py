@@ -67,7 +67,7 @@ class FakeHost(Host):
     users: dict[str, tuple[str, str, str]] = field(default_factory=dict)
     commands: list[str] = field(default_factory=list)
 
-    def user(self, name: str) -> pwd.struct_passwd | None:
+    def find_user(self, name: str) -> pwd.struct_passwd | None:
         return pwd.struct_passwd((name, "x", os.getuid(), os.getgid(), *self.users[name])) if name in self.users else None
 
     def has_group(self, name: str) -> bool:
@@ -75,12 +75,12 @@ class FakeHost(Host):
 
     def put(self, files: dict[str, str]) -> None:
         for name, text in files.items():
-            self.at(name).parent.mkdir(parents=True, exist_ok=True)
-            self.at(name).unlink(missing_ok=True)
+            self.path_under_root(name).parent.mkdir(parents=True, exist_ok=True)
+            self.path_under_root(name).unlink(missing_ok=True)
             if text.startswith("->"):
-                self.at(name).symlink_to(text[2:])
+                self.path_under_root(name).symlink_to(text[2:])
             else:
-                self.at(name).write_text(text)
+                self.path_under_root(name).write_text(text)
 
     def systemctl(self, command: Sequence[str]) -> None:
         self.commands.append(" ".join(command))
@@ -95,20 +95,20 @@ def host(tmp_path: Path) -> FakeHost:
 def deployed(host: FakeHost) -> FakeHost:
     host.put(EARLIER_RELEASE)
     host.users.update(spark=("Apache Spark", "/home/spark", "/bin/bash"), zookeeper=("", "/var/lib/zookeeper", "/usr/sbin/nologin"))
-    host.at("/var/lib/zookeeper").chmod(0o750)
-    host.at("/var/lib/zookeeper/myid").chmod(0o640)
+    host.path_under_root("/var/lib/zookeeper").chmod(0o750)
+    host.path_under_root("/var/lib/zookeeper/myid").chmod(0o640)
     return host
 
 
 def request(groups: Sequence[str] = ("zookeeper", "spark_masters", "spark_workers"), **variables: Any) -> dict[str, Any]:
-    return foreign.request(Inventory({group: ["a"] for group in groups}, {"a": VARIABLES | variables}, {}, {}, {}), "a")
+    return foreign.build_probe_request(Inventory({group: ["a"] for group in groups}, {"a": VARIABLES | variables}, {}, {}, {}), "a")
 
 
 def problems(host: Host, ports: dict[str, Any] | None = None, **variables: Any) -> list[Problem]:
     wanted = request(**variables)
     listeners = [{"port": int(port), "variable": "some_port", "what": "a daemon"} for port in ports or ()]
-    facts = {"foreign": foreign_probe.probe(wanted, host), "ports": ports or {}}
-    return foreign.evaluate({"a": {"foreign": wanted, "ports": listeners}}, {"a": {"facts": facts}})
+    facts = {"foreign": foreign_probe.probe_foreign_software(wanted, host), "ports": ports or {}}
+    return foreign.check_software_conflicts({"a": {"foreign": wanted, "ports": listeners}}, {"a": {"facts": facts}})
 
 
 def errors(host: Host, **variables: Any) -> list[str]:
@@ -116,25 +116,32 @@ def errors(host: Host, **variables: Any) -> list[str]:
 
 
 def claim(host: FakeHost, check: bool = False, **variables: Any) -> dict[str, Any]:
-    return host_ownership.claim(host, request(**variables), check, host.systemctl)
+    return host_ownership.claim_paths(host, request(**variables), check, host.systemctl)
 
 
 def destroy(host: FakeHost, *paths: str) -> dict[str, Any]:
-    owned = host_ownership.inspect(
-        host, {"spark": claims.spark(VARIABLES.get, claims.SPARK_UNITS), "zookeeper": claims.zookeeper(VARIABLES.get)}
+    owned = host_ownership.list_owned_and_foreign_items(
+        host,
+        {"spark": claims.build_spark_claims(VARIABLES.get, claims.SPARK_UNITS), "zookeeper": claims.build_zookeeper_claims(VARIABLES.get)},
     )
-    destroy_paths.clear([str(host.at(path)) for path in paths], [], [], False, [f"{host.root}{path}" for path in owned["foreign"]])
+    destroy_paths.remove_installed_paths(
+        [str(host.path_under_root(path)) for path in paths], [], [], False, [f"{host.root}{path}" for path in owned["foreign"]]
+    )
     return owned
 
 
 def contents(host: Host) -> dict[str, str]:
-    return {path: host.link(path) or host.text(path) for path in host.entries("/", "**/*") if host.link(path) or host.at(path).is_file()}
+    return {
+        path: host.symlink_target(path) or host.read_file_text(path)
+        for path in host.list_directory("/", "**/*")
+        if host.symlink_target(path) or host.path_under_root(path).is_file()
+    }
 
 
 def test_a_secure_master_claims_only_the_accounts_that_are_missing(host: FakeHost) -> None:
     host.users["analysts"] = ("", "/", "/bin/false")
     claim(host, cluster_secure=True, spark_master_user="spark-master", spark_submit_group="analysts")
-    owned = record.load(host.at(record.FILE)).owned
+    owned = record.load(host.path_under_root(record.FILE)).owned
     assert {"user:spark-master", "group:spark-master", "/var/lib/spark-master", "/etc/spark-master"} <= owned
     assert "group:analysts" not in owned
 
@@ -177,7 +184,7 @@ def test_foreign_software_stops_the_run_and_is_backed_up_with_consent(host: Fake
     (backup,) = claim(host, takeover_replace=True)["backups"]
     assert (contents(host) | contents(Host(Path(backup)))).items() >= before.items()
     assert problems(host) == []
-    assert not foreign_probe.probe(request(takeover_replace=True), host)["pending"]
+    assert not foreign_probe.probe_foreign_software(request(takeover_replace=True), host)["pending"]
 
 
 @pytest.mark.parametrize(("files", "named"), FOREIGN)
@@ -234,7 +241,7 @@ def test_a_backup_is_flushed_before_the_original_changes(host: FakeHost, monkeyp
     flushed = set()
 
     def fsync(descriptor: int) -> None:
-        if host.exists(path) and host.at(path).read_text() == text:
+        if host.path_exists(path) and host.path_under_root(path).read_text() == text:
             flushed.add(os.fstat(descriptor).st_ino)
 
     host.put({path: text})
@@ -269,7 +276,7 @@ def test_consent_does_not_move_shared_or_open_directories(host: FakeHost) -> Non
 def test_earlier_release_is_recognized(deployed: FakeHost, edits: dict[str, str]) -> None:
     deployed.put(edits)
     assert problems(deployed, {"2181": {"unit": "zookeeper.service"}}) == []
-    assert foreign_probe.probe(request(), deployed)["accounts"] == ["user:spark", "user:zookeeper"]
+    assert foreign_probe.probe_foreign_software(request(), deployed)["accounts"] == ["user:spark", "user:zookeeper"]
 
 
 def test_deployed_host_still_reports_what_is_foreign(deployed: FakeHost) -> None:
@@ -283,7 +290,7 @@ def test_data_that_destroy_kept_is_recognized(deployed: FakeHost, has_record: bo
     if has_record:
         claim(deployed)
     destroy(deployed, "/opt/*/*", "/etc/spark", "/etc/zookeeper", "/etc/systemd/system/*", "/etc/profile.d/*")
-    takeover.release(deployed, {name: request()[name] for name in ("spark", "zookeeper")}, check=False)
+    takeover.prune_ownership_record(deployed, {name: request()[name] for name in ("spark", "zookeeper")}, check=False)
     assert [path for path in contents(deployed) if not path.startswith("/var")] == ["/etc/shadow"]
     assert problems(deployed) == []
     deployed.put({UNIT: FOREIGN_UNIT, "/etc/spark/spark-env.sh": ""})
@@ -300,7 +307,7 @@ def test_recorded_files_stay_ours_after_any_edit(host: FakeHost) -> None:
 def test_destroy_keeps_what_existed_before_and_what_users_added(host: FakeHost) -> None:
     host.users["spark"] = ("", "/var/lib/spark", "/bin/sh")
     host.put({"/var/lib/spark/.profile": "theirs"})
-    host.at("/var/log/spark").mkdir(parents=True)
+    host.path_under_root("/var/log/spark").mkdir(parents=True)
     claim(host)
     host.put(dict.fromkeys(("/etc/spark/spark-env.sh", "/etc/spark/hive-site.xml", "/var/lib/spark/work/a", "/var/log/spark/a.log"), ""))
     assert "user:spark" not in destroy(host, "/etc/spark", "/var/lib/spark", "/var/log/spark")["accounts"]
@@ -311,7 +318,7 @@ def test_destroy_keeps_what_existed_before_and_what_users_added(host: FakeHost) 
 def test_existing_account_must_allow_ssh_logins(host: FakeHost) -> None:
     host.users["spark"] = ("", "/srv/spark", "/usr/sbin/nologin")
     assert errors(host, takeover_replace=True) == ["spark", "spark"]
-    host.at("/srv/spark").mkdir(parents=True)
+    host.path_under_root("/srv/spark").mkdir(parents=True)
     assert errors(host, ssh_trust_verify=False) == []
 
 
@@ -328,13 +335,14 @@ def test_existing_account_must_allow_ssh_logins(host: FakeHost) -> None:
 )
 def test_only_our_own_account_is_corrected(output: str, is_ours: bool | None, steps: list[str]) -> None:
     assert (
-        host_state.account_steps(output, host_state.Account("spark", "spark", "Apache Spark", "/home/spark", "/bin/bash"), is_ours) == steps
+        host_state.plan_account_steps(output, host_state.Account("spark", "spark", "Apache Spark", "/home/spark", "/bin/bash"), is_ours)
+        == steps
     )
 
 
 def test_disabled_profile_keeps_its_syntax_and_other_settings() -> None:
     text = 'if true; then export SPARK_HOME=/old A=1\nfi\nexport PATH="$SPARK_HOME/bin:/keep:$SPARK_HOME/sbin"\n'
-    rewritten = profiles.review(text, "/home/a", lambda _, value: value.startswith("/old")).text
+    rewritten = profiles.rewrite_conflicting_settings(text, "/home/a", lambda _, value: value.startswith("/old")).text
     shell = ["/bin/sh", "-c", f'{rewritten}echo "$SPARK_HOME|$A|$PATH"']
     assert subprocess.run(shell, capture_output=True, text=True, check=True, env={}).stdout == "|1|/keep\n"
 
@@ -347,25 +355,25 @@ def test_any_new_configuration_file_is_tracked_and_never_replaces_a_foreign_file
     ownership, ours, theirs = record.Record(tracked={str(tmp_path)}), tmp_path / "ours", tmp_path / "theirs"
     theirs.write_text("old")
     with pytest.raises(files_plan.PlanError, match="not created by this project"):
-        files_plan.apply(file_entry(theirs), False, ownership)
-    files_plan.apply([*file_entry(theirs, "absent"), *file_entry(ours), *file_entry(ours, content="newer")], False, ownership)
+        files_plan.apply_plan(file_entry(theirs), False, ownership)
+    files_plan.apply_plan([*file_entry(theirs, "absent"), *file_entry(ours), *file_entry(ours, content="newer")], False, ownership)
     assert (theirs.read_text(), ours.read_text(), ownership.owned) == ("old", "newer", {str(ours)})
-    assert files_plan.apply(file_entry(theirs), True, ownership, [str(theirs)]).diff[0]["before"] == ""
+    assert files_plan.apply_plan(file_entry(theirs), True, ownership, [str(theirs)]).diff[0]["before"] == ""
 
 
 def test_diff_hides_the_previous_content_of_a_private_file(tmp_path: Path) -> None:
     path = tmp_path / "zoo.cfg"
     path.write_text("password=hunter2")
     path.chmod(0o640)
-    assert "hunter2" not in str(files_plan.apply(file_entry(path), True).diff)
+    assert "hunter2" not in str(files_plan.apply_plan(file_entry(path), True).diff)
 
 
 def test_a_configuration_file_that_the_host_does_not_need_is_not_claimed_again(host: FakeHost) -> None:
-    host_ownership.claim(host, request(), False)
-    stored = record.load(host.at(record.FILE))
+    host_ownership.claim_paths(host, request(), False)
+    stored = record.load(host.path_under_root(record.FILE))
     stored.owned.remove("/etc/spark/daemon-secrets.opts")
-    record.save(stored, host.at(record.FILE))
-    assert not foreign_probe.probe(request(), host)["pending"]
+    record.save(stored, host.path_under_root(record.FILE))
+    assert not foreign_probe.probe_foreign_software(request(), host)["pending"]
 
 
 @pytest.mark.parametrize(
@@ -386,10 +394,10 @@ def test_data_does_not_move_while_the_stopped_unit_has_a_process(
     if remains:
         with pytest.raises(takeover.TakeoverError, match=r"java \(pid 7\) of zookeeper.service.*kill PID"):
             claim(host, takeover_replace=True)
-        assert host.exists("/var/lib/zookeeper/version-2/log.1") and errors(host, takeover_replace=True) == []
-        host.at("/proc/7/cgroup").unlink()
+        assert host.path_exists("/var/lib/zookeeper/version-2/log.1") and errors(host, takeover_replace=True) == []
+        host.path_under_root("/proc/7/cgroup").unlink()
     claim(host, takeover_replace=True)
-    assert not host.exists("/var/lib/zookeeper/version-2")
+    assert not host.path_exists("/var/lib/zookeeper/version-2")
 
 
 @pytest.mark.parametrize(
@@ -407,11 +415,11 @@ def test_modules_keep_the_data_of_a_unit_that_has_a_process(
     host: FakeHost, monkeypatch: pytest.MonkeyPatch, module: Any, unit: str, arguments: dict[str, Any]
 ) -> None:
     host.put({"/data/myid": "1", "/proc/7/cgroup": f"0::/system.slice/{unit}"})
-    given = {name: [str(host.at("/data"))] if value == ["DATA"] else value for name, value in arguments.items()}
+    given = {name: [str(host.path_under_root("/data"))] if value == ["DATA"] else value for name, value in arguments.items()}
     ansible = MagicMock(params=given, check_mode=False, fail_json=MagicMock(side_effect=SystemExit))
     monkeypatch.setattr(leftovers, "EXIT_TIMEOUT_S", 0.0)
     monkeypatch.setattr(module, "Host", lambda: host)
     monkeypatch.setattr(module, "AnsibleModule", lambda **_: ansible)
     with pytest.raises(SystemExit):
         module.main()
-    assert unit in ansible.fail_json.call_args.kwargs["msg"] and host.exists("/data/myid")
+    assert unit in ansible.fail_json.call_args.kwargs["msg"] and host.path_exists("/data/myid")

@@ -22,7 +22,7 @@ def test_the_check_accepts_the_versions_that_the_collection_declares():
     declared = SpecifierSet(yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["requires_ansible"])
     for minor in range(40):
         version = f"2.{minor}.1"
-        assert (ansible_version.problem(version, "requirements.txt") == "") == (version in declared)
+        assert (ansible_version.unsupported_version_error(version, "requirements.txt") == "") == (version in declared)
 
 
 def first_play(path):

@@ -47,7 +47,7 @@ def run_module(module, check_mode=False, **options):
 class TestOldVersions:
     @pytest.fixture
     def prune(self, tmp_path, monkeypatch):
-        monkeypatch.setattr(installed_versions, "users", lambda *_: [])
+        monkeypatch.setattr(installed_versions, "find_processes_using_versions", lambda *_: [])
         return lambda **options: run_module(installed_versions, root=str(tmp_path), prefix="spark-", keep=0, **options)
 
     def test_only_real_version_directories_with_a_marker_are_removed(self, tmp_path, prune):
@@ -70,9 +70,9 @@ class TestUnitFiles:
     def unit_file(self, tmp_path, monkeypatch):
         path = create(tmp_path / "test.service")
         monkeypatch.setattr(record, "FILE", str(tmp_path / "record"))
-        monkeypatch.setattr(Service, "systemctl", Mock(return_value=""))
-        monkeypatch.setattr(Service, "explain", Mock(return_value=""))
-        monkeypatch.setattr(Service, "show", lambda _: Unit("loaded", unit_file_state="enabled", fragment_path=str(path)))
+        monkeypatch.setattr(Service, "run_systemctl", Mock(return_value=""))
+        monkeypatch.setattr(Service, "format_error_with_journal", Mock(return_value=""))
+        monkeypatch.setattr(Service, "read_unit_state", lambda _: Unit("loaded", unit_file_state="enabled", fragment_path=str(path)))
         return path
 
     @pytest.mark.parametrize(("state", "check_mode", "kept"), [("absent", False, False), ("absent", True, True), ("stopped", False, True)])
@@ -89,7 +89,7 @@ class TestUnitFiles:
 
     @pytest.mark.parametrize("boot_state", ["enabled", "disabled"])
     def test_a_foreign_unit_is_kept(self, tmp_path, unit_file, monkeypatch, boot_state):
-        monkeypatch.setattr(Service, "show", lambda _: Unit("loaded", unit_file_state=boot_state, fragment_path=str(unit_file)))
+        monkeypatch.setattr(Service, "read_unit_state", lambda _: Unit("loaded", unit_file_state=boot_state, fragment_path=str(unit_file)))
         with pytest.raises(SystemExit):
             run_module(service_turn, unit=unit_file.name, state="absent", files=[str(unit_file)], watch=str(tmp_path / "started-with"))
         assert unit_file.exists()
@@ -122,7 +122,7 @@ class TestMasterDirectories:
         state = create(opened.state_dir / "recovery-sparkd/driver")
         monkeypatch.setattr(Path, "is_mount", lambda path: path == state.parent)
         with pytest.raises(master_state.TransferError, match="mount point"):
-            master_state.move(opened, secure, "")
+            master_state.move_state(opened, secure, "")
         assert state.exists()
 
 
@@ -141,21 +141,21 @@ class TestUnpacking:
     def test_only_the_leftovers_of_the_same_destination_are_removed(self, tmp_path, archive):
         leftover = create(tmp_path / ".spark-1.unpack-a/file")
         unrelated = create(tmp_path / ".spark-2.unpack-a/file")
-        unpack.place(archive, check_mode=False)
+        unpack.install_archive(archive, check_mode=False)
         assert unrelated.exists() and not leftover.exists()
 
     def test_only_a_real_run_with_a_valid_archive_replaces_an_installation(self, tmp_path, archive):
         old = create(tmp_path / "spark-1/old")
-        unpack.place(archive, check_mode=True)
-        unpack.place(archive | {"sha256": "0" * 64}, check_mode=False)
+        unpack.install_archive(archive, check_mode=True)
+        unpack.install_archive(archive | {"sha256": "0" * 64}, check_mode=False)
         assert old.exists()
-        unpack.place(archive, check_mode=False)
+        unpack.install_archive(archive, check_mode=False)
         assert not old.exists()
 
     def test_a_current_installation_is_not_replaced(self, tmp_path, archive):
-        unpack.place(archive, check_mode=False)
+        unpack.install_archive(archive, check_mode=False)
         added = create(tmp_path / "spark-1/added.jar")
-        unpack.place(archive, check_mode=False)
+        unpack.install_archive(archive, check_mode=False)
         assert added.exists()
 
 
@@ -163,28 +163,28 @@ class TestOwnership:
     @pytest.mark.parametrize("check", [True, False])
     def test_releasing_a_host_deletes_only_the_record(self, tmp_path, check):
         host = Host(tmp_path)
-        backup = create(host.at(record.FILE).parent / "backups/file")
-        record.save(record.Record({"user:spark"}), host.at(record.FILE))
-        assert takeover.release(host, {}, check)
-        assert host.exists(record.FILE) == check
+        backup = create(host.path_under_root(record.FILE).parent / "backups/file")
+        record.save(record.Record({"user:spark"}), host.path_under_root(record.FILE))
+        assert takeover.prune_ownership_record(host, {}, check)
+        assert host.path_exists(record.FILE) == check
         assert backup.exists()
 
     def test_the_record_stays_while_it_lists_kept_data(self, tmp_path):
         host = Host(tmp_path)
-        create(host.at("/kept-data/file"))
-        record.save(record.Record({"/kept-data", "/removed"}), host.at(record.FILE))
-        takeover.release(host, {"spark": {"claims": [{"path": "/kept-data", "kind": "data"}]}}, check=False)
-        assert record.load(host.at(record.FILE)).owned == {"/kept-data"}
+        create(host.path_under_root("/kept-data/file"))
+        record.save(record.Record({"/kept-data", "/removed"}), host.path_under_root(record.FILE))
+        takeover.prune_ownership_record(host, {"spark": {"claims": [{"path": "/kept-data", "kind": "data"}]}}, check=False)
+        assert record.load(host.path_under_root(record.FILE)).owned == {"/kept-data"}
 
     def test_a_takeover_keeps_the_unit_file_of_a_package(self, tmp_path, monkeypatch):
         monkeypatch.setattr(takeover, "PACKAGED", ("/packaged/",))
         host = Host(tmp_path)
         paths = ("/local/test.service", "/packaged/test.service")
         for path in paths:
-            create(host.at(path))
+            create(host.path_under_root(path))
         conflict = Mock(kind="unit", path="test.service", paths=paths, obstacle="")
-        takeover.replace(Mock(host=host, conflicts=[conflict]), "now", systemctl=Mock())
-        assert list(filter(host.exists, paths)) == ["/packaged/test.service"]
+        takeover.replace_foreign_files(Mock(host=host, conflicts=[conflict]), "now", systemctl=Mock())
+        assert list(filter(host.path_exists, paths)) == ["/packaged/test.service"]
 
 
 class TestUserFiles:
@@ -192,8 +192,8 @@ class TestUserFiles:
     def secret(self, tmp_path, monkeypatch):
         monkeypatch.setattr(record, "FILE", str(tmp_path / "record"))
         monkeypatch.setattr(spark_users.job_accounts, "HOMES", str(tmp_path / "homes"))
-        monkeypatch.setattr(spark_users.job_accounts, "usable", lambda _, accounts, *__: accounts)
-        monkeypatch.setattr(spark_users.job_accounts, "memberships", lambda *_: [])
+        monkeypatch.setattr(spark_users.job_accounts, "select_usable_accounts", lambda _, accounts, *__: accounts)
+        monkeypatch.setattr(spark_users.job_accounts, "group_membership_commands", lambda *_: [])
         return create(tmp_path / "users/ada/secret")
 
     @pytest.mark.parametrize(("is_ours", "check_mode", "kept"), [(True, False, False), (True, True, True), (False, False, True)])
@@ -211,7 +211,7 @@ class TestUserFiles:
 
     def test_the_directory_of_a_current_account_is_kept(self, tmp_path, secret):
         accounts = [spark_users.job_accounts.Account("ada", "ada")]
-        plan = spark_users.private_files(tmp_path / "users", accounts, {"files": {"ada": {}}})
+        plan = spark_users.plan_private_files(tmp_path / "users", accounts, {"files": {"ada": {}}})
         assert [entry.state for entry in plan if entry.path == secret.parent] == ["directory"]
 
 
@@ -219,17 +219,19 @@ class TestLab:
     @pytest.mark.parametrize(("labels", "containers"), [({}, ""), ({LABEL_LAB: "other"}, "host1")], ids=["foreign", "in use"])
     def test_an_overlapping_network_is_kept(self, labels, containers):
         podman = Mock(return_value=containers)
-        podman.networks.return_value = [{"name": "other", "labels": labels, "subnets": [{"subnet": "192.0.2.0/24"}]}]
+        podman.list_networks.return_value = [{"name": "other", "labels": labels, "subnets": [{"subnet": "192.0.2.0/24"}]}]
         module = Mock(params={"name": "lab", "subnet": "192.0.2.0/24"}, check_mode=False, run_command=Mock(return_value=(0, "", "")))
         with pytest.raises(LabError):
-            lab_network.clear(module=module, podman=podman, wanted=True)
+            lab_network.remove_obsolete_networks(module=module, podman=podman, wanted=True)
         assert not any("rm" in call.args for call in podman.call_args_list)
 
     def test_only_the_containers_of_this_lab_are_removed(self):
         podman = Mock(side_effect=lambda *words: "ours" if f"label={LABEL_LAB}=lab" in words else "ours theirs")
-        podman.networks.return_value = []
-        lab_network.clear(module=Mock(params={"name": "lab", "lab": "lab"}, check_mode=False), podman=podman, wanted=False)
-        podman.remove.assert_called_once_with("ours")
+        podman.list_networks.return_value = []
+        lab_network.remove_obsolete_networks(
+            module=Mock(params={"name": "lab", "lab": "lab"}, check_mode=False), podman=podman, wanted=False
+        )
+        podman.remove_containers.assert_called_once_with("ours")
 
     def test_only_lab_images_are_removed(self, monkeypatch):
         podman = Mock(side_effect=lambda *words: "ours" if f"label={LABEL_IMAGE}" in words else "ours theirs")
@@ -246,7 +248,7 @@ def test_removing_the_runtimes_keeps_a_linked_system_java(tmp_path):
     root = tmp_path / "runtimes"
     root.mkdir()
     (root / "java").symlink_to(tmp_path / "system-jdk")
-    subprocess.run(["sh", "-c", runtimes.remove_command(str(root), check_mode=False)], check=True)
+    subprocess.run(["sh", "-c", runtimes.remove_runtimes_command(str(root), check_mode=False)], check=True)
     assert java.exists() and not root.exists()
 
 
@@ -264,12 +266,12 @@ def test_a_runtime_archive_with_a_wrong_checksum_replaces_nothing(tmp_path):
 def test_a_jar_that_a_user_copied_over_our_link_is_kept(tmp_path):
     ours = f"{tmp_path}/extra-jars/a.jar"
     state = Mock(jars={ours: "1"}, other_jars={f"{tmp_path}/jars/a.jar": "2"})
-    _, entries = spark_extras.jar_entries({}, state, [str(tmp_path)])
+    _, entries = spark_extras.plan_jar_changes({}, state, [str(tmp_path)])
     assert entries == [{"path": ours, "state": "absent"}]
 
 
 def test_a_drills_rollback_keeps_other_drop_ins(tmp_path):
-    fault = faults.hold_down(Mock(unit=lambda _: "test.service"), faults.WORKER, "a")
+    fault = faults.build_kill_and_keep_down_fault(Mock(systemd_unit_name=lambda _: "test.service"), faults.WORKER, "a")
     *script, _directory, name = next(command for command in fault.undo if command[-1] == faults.DROP_IN)
     ours = create(tmp_path / "drop-ins" / name)
     theirs = create(tmp_path / "drop-ins/limits.conf")
@@ -282,7 +284,9 @@ def test_a_drill_deletes_zookeepers_data_only_after_the_server_has_exited(tmp_pa
     # The server exits between the first query and the second, which records whether the data still exists.
     systemctl = "#!/bin/sh\nif [ -e queried ]; then ls version-2 >at-exit; echo 0; else touch queried; echo 7; fi\n"
     create(tmp_path / "systemctl", systemctl).chmod(0o755)
-    fault = faults.lose_data(Mock(unit=lambda _: "test.service", settings={"zookeeper_directories": [tmp_path]}), "a")
+    fault = faults.build_zookeeper_data_loss_fault(
+        Mock(systemd_unit_name=lambda _: "test.service", settings={"zookeeper_directories": [tmp_path]}), "a"
+    )
     subprocess.run(fault.inject[-1], check=True, cwd=tmp_path, env={"PATH": f"{tmp_path}:{os.defpath}"})
     assert (tmp_path / "at-exit").read_text() == "log.1\n"
     assert not log.exists()

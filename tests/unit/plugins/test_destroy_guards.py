@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.modules import destroy_path
 
 
 def clear(paths=(), emptied=(), keep=(), check_mode=False):
-    removed, _ = destroy_paths.clear(list(map(str, paths)), [], list(map(str, emptied)), check_mode, keep)
+    removed, _ = destroy_paths.remove_installed_paths(list(map(str, paths)), [], list(map(str, emptied)), check_mode, keep)
     return removed
 
 

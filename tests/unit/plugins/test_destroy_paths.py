@@ -23,7 +23,7 @@ def opt(tmp_path: Path) -> Path:
 
 
 def clear(opt: Path, check_mode: bool = False) -> list[str]:
-    removed, kept = destroy_paths.clear([f"{opt}/current", f"{opt}/gone"], [f"{opt}/spark-[0-9]*"], [str(opt)], check_mode)
+    removed, kept = destroy_paths.remove_installed_paths([f"{opt}/current", f"{opt}/gone"], [f"{opt}/spark-[0-9]*"], [str(opt)], check_mode)
     assert not kept
     return removed
 
@@ -47,7 +47,7 @@ def test_emptied_install_root_is_removed(opt: Path, check_mode: bool) -> None:
 
 def test_dangling_symlink_is_removed(tmp_path: Path) -> None:
     (tmp_path / "current").symlink_to("nowhere")
-    assert destroy_paths.clear([f"{tmp_path}/current"], [], [], check_mode=False)[0] == [f"{tmp_path}/current"]
+    assert destroy_paths.remove_installed_paths([f"{tmp_path}/current"], [], [], check_mode=False)[0] == [f"{tmp_path}/current"]
     assert not (tmp_path / "current").is_symlink()
 
 
@@ -55,12 +55,12 @@ def test_dangling_symlink_is_removed(tmp_path: Path) -> None:
     "path", ["/", "/opt", "/var/log/", "/usr/../opt", "/usr/local", "/etc", "/var/lib", "/root", "/home/ada", "relative"]
 )
 def test_system_and_home_directories_are_protected(path: str) -> None:
-    assert destroy_paths.shared(Path(path))
+    assert destroy_paths.is_protected_from_removal(Path(path))
 
 
 def test_protected_directory_is_kept_and_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(system_directories, "SHARED", frozenset({tmp_path}))
-    assert destroy_paths.clear([str(tmp_path)], [], [str(tmp_path)], check_mode=False) == ([], [str(tmp_path)])
+    assert destroy_paths.remove_installed_paths([str(tmp_path)], [], [str(tmp_path)], check_mode=False) == ([], [str(tmp_path)])
     assert tmp_path.is_dir()
 
 
@@ -68,9 +68,9 @@ def test_mount_point_is_emptied_but_kept(tmp_path: Path, monkeypatch: pytest.Mon
     (tmp_path / "app-1").mkdir()
     (tmp_path / "lost+found").mkdir()
     monkeypatch.setattr(Path, "is_mount", lambda path: path == tmp_path)
-    assert destroy_paths.clear([str(tmp_path)], [], [], check_mode=False)[0] == [str(tmp_path)]
+    assert destroy_paths.remove_installed_paths([str(tmp_path)], [], [], check_mode=False)[0] == [str(tmp_path)]
     assert [path.name for path in tmp_path.iterdir()] == ["lost+found"]
-    assert destroy_paths.clear([str(tmp_path)], [], [], check_mode=False)[0] == []
+    assert destroy_paths.remove_installed_paths([str(tmp_path)], [], [], check_mode=False)[0] == []
 
 
 @pytest.mark.parametrize(("check_mode", "left"), [(True, {"ours", "theirs"}), (False, {"theirs"})])
@@ -85,4 +85,4 @@ def test_the_module_keeps_foreign_files_and_removes_nothing_in_check_mode(tmp_pa
 
 def test_a_kept_link_does_not_redirect_the_removal_to_a_system_directory(opt, monkeypatch):
     monkeypatch.setattr(system_directories, "SHARED", frozenset({opt / "spark-4.3.0"}))
-    assert destroy_paths.clear([f"{opt}/current"], [], [], True, [f"{opt}/current/"])[0] == []
+    assert destroy_paths.remove_installed_paths([f"{opt}/current"], [], [], True, [f"{opt}/current/"])[0] == []

@@ -66,7 +66,7 @@ def test_a_condition_that_goes_past_it_is_found(tmp_path: Path, place: str) -> N
     ],
 )
 def test_a_value_as_its_type_says(value: object, kind: str, typed: object) -> None:
-    found = options_filter.typed(value, kind, "destroy_data")
+    found = options_filter.convert_to_declared_type(value, kind, "destroy_data")
     assert (found, type(found)) == (typed, type(typed))
 
 
@@ -85,4 +85,4 @@ def test_a_value_as_its_type_says(value: object, kind: str, typed: object) -> No
 )
 def test_a_slip_is_refused_by_name(value: object, kind: str) -> None:
     with pytest.raises(AnsibleFilterError, match=r"^destroy_data: .* is not .*\. Set destroy_data to "):
-        options_filter.typed(value, kind, "destroy_data")
+        options_filter.convert_to_declared_type(value, kind, "destroy_data")

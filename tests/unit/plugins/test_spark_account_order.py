@@ -30,10 +30,10 @@ class FakeHost(ActionModule):
         self.task_vars = {}
         self.result = {}
         self._task = Mock(check_mode=False)
-        for name in ("module", "install_packages", "put_files", "_validate_secure_settings"):
+        for name in ("run_module", "install_packages", "ensure_host_files", "_validate_secure_settings"):
             setattr(self, name, Mock())
 
-    def query(self, command):
+    def run_read_only_command(self, command):
         return 0, "".join(f"{name}:x:{gid}:\n" for name, gid in self.groups.items())
 
     def create_group(self, name, gid):
@@ -43,5 +43,5 @@ class FakeHost(ActionModule):
 @pytest.mark.parametrize(("spark_gid", "submit_gid", "free"), [(999, 998, "spark-submit"), (998, 999, "spark")])
 def test_a_group_whose_id_is_taken_leaves_the_other_groups_id_free(spark_gid, submit_gid, free):
     host = FakeHost(VARIABLES | {"spark_gid": spark_gid, "spark_submit_gid": submit_gid})
-    host.steps()
+    host.run_steps()
     assert host.groups[free] == 998

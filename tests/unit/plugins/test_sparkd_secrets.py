@@ -14,27 +14,27 @@ import pytest
 import yaml
 from project import ROOT, as_ansible
 
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import NAMES, sparkd_rest_keys, sparkd_secrets
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import NAMES, render_rest_keys_file, select_or_generate_secrets
 
 MODULE = as_ansible("sparkd_secrets")
 
 
 def test_new_ones_are_strong_and_differ() -> None:
-    made = sparkd_secrets([], {})
+    made = select_or_generate_secrets([], {})
     assert set(made) == set(NAMES) and len(set(made.values())) == len(NAMES)
     assert {len(base64.urlsafe_b64decode(value + "=")) for value in made.values()} == {32}
-    assert made != sparkd_secrets([], {})
+    assert made != select_or_generate_secrets([], {})
 
 
 def test_what_the_first_host_has_is_kept() -> None:
     known = [{}, {"cluster": "of a master", "rest": "r"}, {"cluster": "of a worker", "zookeeper": "z"}]
-    assert sparkd_secrets(known, {"cluster": "", "rest": ""}) == {"cluster": "of a master", "rest": "r", "zookeeper": "z"}
+    assert select_or_generate_secrets(known, {"cluster": "", "rest": ""}) == {"cluster": "of a master", "rest": "r", "zookeeper": "z"}
 
 
 def test_given_ones_win_and_rotation_makes_new_ones() -> None:
     known = [{"cluster": "c", "rest": "r", "zookeeper": "z"}]
-    assert sparkd_secrets(known, {"rest": "mine"})["rest"] == "mine"
-    rotated = sparkd_secrets(known, {}, ["cluster"])
+    assert select_or_generate_secrets(known, {"rest": "mine"})["rest"] == "mine"
+    rotated = select_or_generate_secrets(known, {}, ["cluster"])
     assert rotated["cluster"] != "c" and (rotated["rest"], rotated["zookeeper"]) == ("r", "z")
 
 
@@ -77,28 +77,28 @@ def test_the_module_reads_no_file_that_another_user_could_have_created(tmp_path:
 
 
 def test_a_replaced_rest_key_is_taken_until_its_end() -> None:
-    first = sparkd_rest_keys([{}, {}], "k1", 100, 60)
+    first = render_rest_keys_file([{}, {}], "k1", 100, 60)
     assert first == "k1\n"
     known = [{"rest": "k1", "rest_keys": "k1"}, {}]
-    assert sparkd_rest_keys(known, "k1", 500, 60) == "k1\n"
-    second = sparkd_rest_keys(known, "k2", 1000, 60)
+    assert render_rest_keys_file(known, "k1", 500, 60) == "k1\n"
+    second = render_rest_keys_file(known, "k2", 1000, 60)
     assert second == "k2\nk1 1060\n"
     # A new master gets what the others have, at any time; a run without a change changes nothing.
     known = [{}, {"rest": "k2", "rest_keys": second.strip()}]
-    assert sparkd_rest_keys(known, "k2", 9999, 60) == second
-    assert sparkd_rest_keys(known, "k3", 1010, 60) == "k3\nk2 1070\nk1 1060\n"
-    assert sparkd_rest_keys(known, "k3", 1060, 60) == "k3\nk2 1120\n"
-    assert sparkd_rest_keys(known, "k1", 1010, 60) == "k1\nk2 1070\n"
+    assert render_rest_keys_file(known, "k2", 9999, 60) == second
+    assert render_rest_keys_file(known, "k3", 1010, 60) == "k3\nk2 1070\nk1 1060\n"
+    assert render_rest_keys_file(known, "k3", 1060, 60) == "k3\nk2 1120\n"
+    assert render_rest_keys_file(known, "k1", 1010, 60) == "k1\nk2 1070\n"
 
 
 def test_a_rest_key_that_became_known_ends_at_once() -> None:
     known = [{"rest": "k2", "rest_keys": "k2\nk1 1060"}]
-    assert sparkd_rest_keys(known, "k3", 1000, 0) == "k3\n"
-    assert sparkd_rest_keys(known, "k2", 1000, 0) == "k2\n", "it became known after the change"
+    assert render_rest_keys_file(known, "k3", 1000, 0) == "k3\n"
+    assert render_rest_keys_file(known, "k2", 1000, 0) == "k2\n", "it became known after the change"
 
 
 def test_a_change_by_a_version_that_knows_no_list_leaves_no_key_for_ever() -> None:
-    assert sparkd_rest_keys([{"rest": "k2", "rest_keys": "k1"}], "k2", 1000, 60) == "k2\n"
+    assert render_rest_keys_file([{"rest": "k2", "rest_keys": "k1"}], "k2", 1000, 60) == "k2\n"
 
 
 def test_masters_restart_when_a_key_ends_before_its_time() -> None:

@@ -130,13 +130,13 @@ def put(server: Server, tmp_path: Path, user_key: Path) -> Put:
             "password": "right",
             "public_key": user_key.with_suffix(".pub").read_text(),
             "private_key_file": None,
-            "fingerprint": ssh_first_key.fingerprint(HOST_KEY),
+            "fingerprint": ssh_first_key.key_fingerprint(HOST_KEY),
             "host_key_policy": None,
             "known_hosts": str(tmp_path / "ssh" / "known_hosts"),
             "timeout": 10,
             **changes,
         }
-        return ssh_first_key.put_key(params, check_mode)
+        return ssh_first_key.install_public_key(params, check_mode)
 
     return call
 
@@ -190,11 +190,11 @@ def test_a_missing_fingerprint_and_policy_fails_before_connecting(server: Server
 
 
 def test_another_fingerprint_names_both_and_sends_no_password(server: Server, put: Put) -> None:
-    wanted = ssh_first_key.fingerprint(OTHER_KEY)
+    wanted = ssh_first_key.key_fingerprint(OTHER_KEY)
     with pytest.raises(ssh_first_key.Trouble) as raised:
         put(fingerprint=wanted)
     assert wanted in str(raised.value)
-    assert ssh_first_key.fingerprint(HOST_KEY) in str(raised.value)
+    assert ssh_first_key.key_fingerprint(HOST_KEY) in str(raised.value)
     assert server.passwords == []
 
 
@@ -202,11 +202,11 @@ def test_another_fingerprint_names_both_and_sends_no_password(server: Server, pu
 def test_a_changed_host_key_names_both_and_sends_no_password(server: Server, put: Put, tmp_path: Path, policy: str | None) -> None:
     known = tmp_path / "known"
     known.write_text(entry(server, OTHER_KEY))
-    fingerprint = "" if policy else ssh_first_key.fingerprint(HOST_KEY)
+    fingerprint = "" if policy else ssh_first_key.key_fingerprint(HOST_KEY)
     with pytest.raises(ssh_first_key.Trouble, match="has changed") as raised:
         put(fingerprint=fingerprint, host_key_policy=policy, known_hosts=str(known))
-    assert ssh_first_key.fingerprint(OTHER_KEY) in str(raised.value)
-    assert ssh_first_key.fingerprint(HOST_KEY) in str(raised.value)
+    assert ssh_first_key.key_fingerprint(OTHER_KEY) in str(raised.value)
+    assert ssh_first_key.key_fingerprint(HOST_KEY) in str(raised.value)
     assert "ssh-keygen -f" in str(raised.value)
     assert server.passwords == []
     assert known.read_text() == entry(server, OTHER_KEY)
@@ -265,7 +265,7 @@ def test_the_fingerprint_may_be_of_any_of_the_hosts_keys(tmp_path: Path, put: Pu
     both = Server(home, HOST_KEY, ECDSA_KEY)
     try:
         for key in (HOST_KEY, ECDSA_KEY):
-            assert put(port=both.port, fingerprint=ssh_first_key.fingerprint(key))["changed"]
+            assert put(port=both.port, fingerprint=ssh_first_key.key_fingerprint(key))["changed"]
     finally:
         both.close()
 

@@ -58,14 +58,14 @@ def read_with_module(path: Path) -> Any:
 def test_no_reader_trusts_a_path_of_a_job(job: Path, name: str, reason: str, monkeypatch: pytest.MonkeyPatch) -> None:
     path = job / name
     assert reason in read_with_module(path)["msg"]
-    assert unit.digest(str(path)) is None
+    assert unit.file_sha256(str(path)) is None
     request = {"defaults_file": "/missing", "zoo_cfg": "", "account": {}, "place_files": [str(path)], "secrets_dir": "", "state_dir": ""}
-    assert security_probe.probe(request)["store"] == ""
-    monkeypatch.setattr(daemon_process, "daemon_kind", lambda _: "sparkd")
-    assert daemon_process.recovery_mode(os.getpid(), str(path)) == "NONE"
+    assert security_probe.probe_security_settings(request)["store"] == ""
+    monkeypatch.setattr(daemon_process, "detect_daemon_implementation", lambda _: "sparkd")
+    assert daemon_process.read_recovery_mode(os.getpid(), str(path)) == "NONE"
     if name != "huge":
-        assert drill_collect.read(str(path), 100) is None
-        assert drill_wait.tail(path, 100) == drill_wait.both_ends(path, 100) == []
+        assert drill_collect.read_and_compress_file(str(path), 100) is None
+        assert drill_wait.read_last_lines(path, 100) == drill_wait.read_first_and_last_lines(path, 100) == []
 
 
 def test_a_regular_file_and_an_administrators_links_are_read(job: Path) -> None:
@@ -74,9 +74,9 @@ def test_a_regular_file_and_an_administrators_links_are_read(job: Path) -> None:
     for name in ("way", "link"):
         os.lchown(job / name, 0, 0)
     assert untrusted_files.read_bytes(job.parent / "link") == b"text"
-    assert untrusted_files.text_or_empty(job / "way/ca.key") == SECRET
+    assert untrusted_files.read_text_or_empty(job / "way/ca.key") == SECRET
     # The job could have renamed this link.
-    assert untrusted_files.text_or_empty(job / "link") == ""
+    assert untrusted_files.read_text_or_empty(job / "link") == ""
 
 
 def test_a_file_that_becomes_a_fifo_after_the_check_is_rejected(job: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -93,11 +93,13 @@ def test_root_hashes_only_the_paths_that_the_unit_file_names(job: Path, monkeypa
     paths = (watched, job.parent / "private/ca.key", job / "fifo")
     (job / "stamp").write_text("".join(f"{hashlib.sha256(b'a').hexdigest()}  {path}\n" for path in paths))
     hashed: list[str] = []
-    monkeypatch.setattr(unit, "digest", lambda path: hashed.append(path) or hashlib.sha256(b"a").hexdigest())
+    monkeypatch.setattr(unit, "file_sha256", lambda path: hashed.append(path) or hashlib.sha256(b"a").hexdigest())
     running = Unit(active_state="active", fragment_path=str(definition))
 
     def stale(stamp: str) -> str:
-        return str(unit.Service({"unit": "x.service", "health": None, "watch": str(job / stamp), "name": ""}, []).stale(running))
+        return str(
+            unit.Service({"unit": "x.service", "health": None, "watch": str(job / stamp), "name": ""}, []).find_restart_reason(running)
+        )
 
     assert (stale("stamp"), hashed) == ("", [str(watched)])
     assert "not recorded" in stale("fifo")
@@ -105,17 +107,17 @@ def test_root_hashes_only_the_paths_that_the_unit_file_names(job: Path, monkeypa
 
 def test_a_link_to_a_directory_redirects_no_removal_change_of_owner_or_search(job: Path) -> None:
     with pytest.raises(PermissionError):
-        destroy_paths.remove(job / "way/ca.key")
+        destroy_paths.remove_or_empty_path(job / "way/ca.key")
     layouts = [master_state.Layout(user, "root", job, job) for user in ("root", "nobody")]
     with pytest.raises(PermissionError):
-        master_state.reown(str(job / "way"), *layouts, check=False)
+        master_state.change_file_owners(str(job / "way"), *layouts, check=False)
     assert (job / "way/ca.key").stat().st_uid == 0
-    assert journal.known_secrets([str(job / "way")]) == set()
+    assert journal.read_configured_secrets([str(job / "way")]) == set()
 
 
 def test_a_fifo_in_the_ssh_directory_is_an_error(job: Path) -> None:
     with pytest.raises(OSError, match="not a regular file"):
-        user_files.read(job / "fifo")
+        user_files.read_user_file(job / "fifo")
 
 
 def test_slurp_reads_only_directories_of_root_or_runs_as_the_spark_user() -> None:
@@ -132,5 +134,5 @@ def test_slurp_reads_only_directories_of_root_or_runs_as_the_spark_user() -> Non
 
 @pytest.mark.parametrize("path", ["/etc/spark/a.sh", "/srv/my conf/a.sh", '/srv/ada\'s/100%/$x/"ü"/a.sh'])
 def test_only_paths_that_the_unit_names_are_hashed_however_they_are_quoted(path):
-    unit = quoting.unit_script("sha256sum {files}", files=[path, "/b"])
-    assert unit_rules.named_in_unit({path: "1", "/etc/shadow": "2"}, unit) == {path: "1"}
+    unit = quoting.quote_unit_script("sha256sum {files}", files=[path, "/b"])
+    assert unit_rules.select_checksums_named_in_unit({path: "1", "/etc/shadow": "2"}, unit) == {path: "1"}

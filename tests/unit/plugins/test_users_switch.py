@@ -64,7 +64,7 @@ def test_the_signal_is_sent_only_with_the_uid_of_the_account(monkeypatch: pytest
         assert (os.getresuid(), arguments) == ((UID,) * 3, (-1, signal.SIGKILL))
 
     monkeypatch.setattr(os, "kill", kill)
-    assert users_switch.kill_all(UID) and not users_switch.kill_all(UID + 1)
+    assert users_switch.kill_user_processes(UID) and not users_switch.kill_user_processes(UID + 1)
 
 
 def test_start_up_files_are_saved_and_replaced_until_none_returns(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -76,8 +76,8 @@ def test_start_up_files_are_saved_and_replaced_until_none_returns(tmp_path: Path
         kills.append(uid)
         return len(kills) != 2 or bool(create(home / ".bashrc", "again"))
 
-    monkeypatch.setattr(users_switch, "kill_all", kill_all)
-    saved = Path(users_switch.reset(account(home, os.geteuid()), tmp_path / "skel"))
+    monkeypatch.setattr(users_switch, "kill_user_processes", kill_all)
+    saved = Path(users_switch.reset_account(account(home, os.geteuid()), tmp_path / "skel"))
     assert {str(path.relative_to(home)): path.read_text() for path in home.rglob("*") if path.is_file()} == {
         ".bashrc": "../skel/.bashrc",
         ".aws/credentials": ".aws/credentials",
@@ -87,9 +87,9 @@ def test_start_up_files_are_saved_and_replaced_until_none_returns(tmp_path: Path
         f"{saved.name}/.config-systemd/user/a.service": ".config/systemd/user/a.service",
     }
     assert len(kills) == 3
-    monkeypatch.setattr(users_switch, "kill_all", lambda _: False)
+    monkeypatch.setattr(users_switch, "kill_user_processes", lambda _: False)
     with pytest.raises(OSError, match="keep returning"):
-        users_switch.reset(account(home, os.geteuid()))
+        users_switch.reset_account(account(home, os.geteuid()))
 
 
 def test_the_switch_checks_before_it_changes_a_host_and_resets_after_the_stop() -> None:
@@ -113,7 +113,7 @@ def test_only_a_real_run_without_problems_resets_the_account(tmp_path, monkeypat
     monkeypatch.setattr(users_switch, "AnsibleModule", lambda **_: module)
     monkeypatch.setattr(users_switch, "account_problems", lambda _: after if reset.called else before)
     monkeypatch.setattr(users_switch, "warehouse_problems", lambda _: warehouse)
-    monkeypatch.setattr(users_switch, "reset", reset)
-    monkeypatch.delattr(users_switch, "kill_all")
+    monkeypatch.setattr(users_switch, "reset_account", reset)
+    monkeypatch.delattr(users_switch, "kill_user_processes")
     users_switch.main()
     assert (reset.call_count, module.fail_json.called) == (resets, bool(before or after or warehouse))

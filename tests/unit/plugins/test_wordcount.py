@@ -7,7 +7,13 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import count_lines, count_words, differences, judge, top
+from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import (
+    count_lines,
+    count_words,
+    describe_count_differences,
+    most_frequent_words,
+    validate_spark_result,
+)
 
 EXAMPLE = ROOT / "examples" / "wordcount"
 spec = importlib.util.spec_from_file_location("wordcount_example", EXAMPLE / "wordcount.py")
@@ -47,7 +53,7 @@ def test_the_example_text() -> None:
     text = (EXAMPLE / "declaration_of_independence.txt").read_text(encoding="utf-8")
     counts = count_words(text)
     assert sum(counts.values()) > 1000
-    assert top(counts, 3) == [("of", 78), ("the", 78), ("to", 65)]
+    assert most_frequent_words(counts, 3) == [("of", 78), ("the", 78), ("to", 65)]
     assert counts == Counter(word for line in text.split("\n") for word in program.words(line))
 
 
@@ -57,18 +63,18 @@ def test_lines() -> None:
 
 @given(st.dictionaries(st.text(max_size=3), st.integers(1, 9)), st.dictionaries(st.text(max_size=3), st.integers(1, 9)))
 def test_only_equal_counts_have_no_differences(one: dict[str, int], other: dict[str, int]) -> None:
-    assert (differences(one, other) == []) == (one == other)
+    assert (describe_count_differences(one, other) == []) == (one == other)
 
 
 def test_a_text_without_words_is_rejected() -> None:
-    assert "wordcount_text" in judge("\n", {"counts": {}, "lines": 1, "hosts": {"h": 1}})[0]
+    assert "wordcount_text" in validate_spark_result("\n", {"counts": {}, "lines": 1, "hosts": {"h": 1}})[0]
 
 
 def test_errors_in_the_result_are_reported() -> None:
     good = {"counts": {"a": 2, "b": 1}, "lines": 1, "hosts": {"h": 1}}
-    assert judge("a b a\n", good) == []
-    assert judge("a b a\n", {**good, "counts": {"a": 1, "c": 1}})[0] == "'a': Spark counted 1, expected 2"
-    assert "lines" in judge("a b a\n", {**good, "lines": 2})[0]
-    assert "hosts that ran tasks" in judge("a b a\n", {**good, "hosts": {}})[0]
-    assert judge("a b a\n", {}) == ["the result has no counts"]
-    assert len(differences({str(number): 1 for number in range(50)}, {}, 3)) == 4
+    assert validate_spark_result("a b a\n", good) == []
+    assert validate_spark_result("a b a\n", {**good, "counts": {"a": 1, "c": 1}})[0] == "'a': Spark counted 1, expected 2"
+    assert "lines" in validate_spark_result("a b a\n", {**good, "lines": 2})[0]
+    assert "hosts that ran tasks" in validate_spark_result("a b a\n", {**good, "hosts": {}})[0]
+    assert validate_spark_result("a b a\n", {}) == ["the result has no counts"]
+    assert len(describe_count_differences({str(number): 1 for number in range(50)}, {}, 3)) == 4

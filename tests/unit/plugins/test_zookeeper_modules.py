@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.modules import zookeeper_se
 
 @pytest.fixture
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(zookeeper_state, "unit_states", lambda unit: {"LoadState": "loaded", "ActiveState": "active"})
+    monkeypatch.setattr(zookeeper_state, "query_unit_properties", lambda unit: {"LoadState": "loaded", "ActiveState": "active"})
     (tmp_path / "data" / "version-2").mkdir(parents=True)
     return tmp_path
 
@@ -33,7 +33,7 @@ def look(host: Path, **more: object) -> dict[str, object]:
         "name": "",
         **more,
     }
-    return zookeeper_state.look(params)
+    return zookeeper_state.collect_server_state(params)
 
 
 def test_an_empty_host(host: Path) -> None:
@@ -114,8 +114,8 @@ def test_an_unfinished_move_keeps_all_its_directories(host: Path, target: str, s
 
 
 def test_a_member_now_listed_by_its_address_is_not_a_former_member(host: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zookeeper_state, "addresses_of", lambda name: {"one": {"10.0.0.1"}}.get(name, {name}))
-    monkeypatch.setattr(zookeeper_state, "answers", lambda line: True)
+    monkeypatch.setattr(zookeeper_state, "resolve_ipv4_addresses", lambda name: {"one": {"10.0.0.1"}}.get(name, {name}))
+    monkeypatch.setattr(zookeeper_state, "is_election_port_open", lambda line: True)
     (host / "running.cfg").write_text("server.1=one:2888:3888\nserver.2=10.0.0.2:2888:3888\n")
     assert look(host, addresses=["10.0.0.1"])["strangers"] == ["10.0.0.2"]
 
@@ -123,7 +123,7 @@ def test_a_member_now_listed_by_its_address_is_not_a_former_member(host: Path, m
 def test_a_foreign_unit_is_not_managed(host: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     unit = host / "zookeeper.service"
     states = {"LoadState": "loaded", "ActiveState": "active", "FragmentPath": str(unit)}
-    monkeypatch.setattr(zookeeper_state, "unit_states", lambda _: states)
+    monkeypatch.setattr(zookeeper_state, "query_unit_properties", lambda _: states)
     unit.write_text("[Service]\nExecStart=/usr/share/zookeeper/bin/zkServer.sh start-foreground\n")
     assert not look(host)["ours"]
     unit.write_text("[Service]\nExecStartPre=/bin/sh -c 'sha256sum /etc/zookeeper/zoo.cfg > /run/zookeeper/started-with'\n")
@@ -144,12 +144,12 @@ def test_archiving_preserves_all_data(host: Path) -> None:
     (host / "data" / "version-2" / "log.1").write_text("x")
     (host / "data" / "myid").write_text("1")
     directories = [str(host / "data"), str(host / "none")]
-    assert zookeeper_set_aside.set_aside(directories, check_mode=True)["changed"]
+    assert zookeeper_set_aside.archive_server_data(directories, check_mode=True)["changed"]
     assert (host / "data" / "myid").exists()
-    (kept,) = zookeeper_set_aside.set_aside(directories, check_mode=False)["kept"]
+    (kept,) = zookeeper_set_aside.archive_server_data(directories, check_mode=False)["kept"]
     assert (Path(kept) / "version-2" / "log.1").read_text() == "x"
     assert (Path(kept) / "myid").read_text() == "1"
-    assert not zookeeper_set_aside.set_aside(directories, check_mode=False)["changed"]
+    assert not zookeeper_set_aside.archive_server_data(directories, check_mode=False)["changed"]
 
 
 def test_data_is_found_in_a_former_directory_with_a_space(host: Path) -> None:
@@ -166,7 +166,7 @@ async def test_an_expired_peer_certificate_is_reported_after_its_renewal(
     authority, context = Authority(host), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(authority.issue("server", days=days))
     monkeypatch.setattr(zookeeper_state, "tls_files", lambda: (authority.file, None))
-    monkeypatch.setattr(zookeeper_state, "is_outdated", lambda _: True)
+    monkeypatch.setattr(zookeeper_state, "has_outdated_config", lambda _: True)
     monkeypatch.setattr(zookeeper_state, "read_certificate_expiries", lambda: [{"not_after": 2**40 if renewed else 0}])
     async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=context) as server:
         (host / "data/myid").write_text("1")

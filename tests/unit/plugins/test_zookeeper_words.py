@@ -11,7 +11,12 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 
-from ansible_collections.spark_ha.standalone.plugins.modules.zookeeper_words import ask, handshake_problem, judge, start_handshake
+from ansible_collections.spark_ha.standalone.plugins.modules.zookeeper_words import (
+    ensemble_access_problem,
+    probe_cons_command,
+    probe_tls_handshake,
+    tls_handshake_problem,
+)
 from sparkd.localcluster.spec import free_ports
 
 
@@ -29,28 +34,28 @@ def serve(answer: bytes) -> str:
 
 
 def test_a_server_that_rejects_cons_counts_as_reached() -> None:
-    reached, why = ask(serve(b"cons is not executed because it is not in the whitelist.\n"), 5)
+    reached, why = probe_cons_command(serve(b"cons is not executed because it is not in the whitelist.\n"), 5)
     assert reached
     assert "4lw.commands.whitelist" in why
 
 
 def test_a_server_that_allows_cons() -> None:
     connection = b" /127.0.0.1:40000[0](queued=0,recved=1,sent=0)\n\n"
-    assert ask(serve(connection), 5) == (True, "")
+    assert probe_cons_command(serve(connection), 5) == (True, "")
 
 
 def test_no_server_is_reachable() -> None:
     (port,) = free_ports(1)
-    reached, why = ask(f"127.0.0.1:{port}", 5)
+    reached, why = probe_cons_command(f"127.0.0.1:{port}", 5)
     assert not reached
-    assert "no server is serving requests from this host" in judge({"a:2181": (reached, why)}, sessions=True)
+    assert "no server is serving requests from this host" in ensemble_access_problem({"a:2181": (reached, why)}, sessions=True)
 
 
 def test_an_unreachable_server_is_tolerated_but_one_that_rejects_cons_is_not() -> None:
-    assert judge({"a:2181": (False, "refused"), "b:2181": (True, "")}, sessions=True) == ""
+    assert ensemble_access_problem({"a:2181": (False, "refused"), "b:2181": (True, "")}, sessions=True) == ""
     mute = {"a:2181": (True, "not in the whitelist"), "b:2181": (True, "")}
-    assert "a:2181 does not allow the four-letter command cons" in judge(mute, sessions=True)
-    assert judge(mute, sessions=False) == ""
+    assert "a:2181 does not allow the four-letter command cons" in ensemble_access_problem(mute, sessions=True)
+    assert ensemble_access_problem(mute, sessions=False) == ""
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
@@ -65,12 +70,12 @@ def test_tls_is_detected_without_a_client_certificate(tmp_path: Path, version: s
             context.wrap_socket(connection, server_side=True).close()
 
     threading.Thread(target=once, daemon=True).start()
-    result = start_handshake(f"127.0.0.1:{listener.getsockname()[1]}", 30)
+    result = probe_tls_handshake(f"127.0.0.1:{listener.getsockname()[1]}", 30)
     assert result == (True, "")
-    assert handshake_problem({"a:2281": result, "b:2281": (False, "refused")}) == ""
+    assert tls_handshake_problem({"a:2281": result, "b:2281": (False, "refused")}) == ""
 
 
 def test_a_port_without_tls_is_reported_with_both_runs() -> None:
     server = serve(b"")
-    problem = handshake_problem({server: start_handshake(server, 30)})
+    problem = tls_handshake_problem({server: probe_tls_handshake(server, 30)})
     assert f"{server} does not use TLS" in problem and "zookeeper_tls: false" in problem and "secureClientPort" in problem

@@ -38,22 +38,22 @@ def cluster(uids, configured=0, sharing="", mounting="", blocked=""):
 )
 def test_the_id_of_a_new_account(uids, configured, selected, warned):
     hosts = cluster(uids, configured)
-    assert accounts.select(*hosts)["spark_uid"] == selected
-    assert [(problem.hosts, problem.warning) for problem in accounts.evaluate(*hosts)] == [(names, True) for names in warned]
+    assert accounts.select_account_ids(*hosts)["spark_uid"] == selected
+    assert [(problem.hosts, problem.warning) for problem in accounts.check_host_account_ids(*hosts)] == [(names, True) for names in warned]
 
 
 @pytest.mark.parametrize("shared", [{"sharing": "abc"}, {"mounting": "bc"}])
 def test_different_ids_are_listed_if_the_hosts_share_a_directory(shared):
-    (problem,) = accounts.evaluate(*cluster([995, 994, 999], **shared))
+    (problem,) = accounts.check_host_account_ids(*cluster([995, 994, 999], **shared))
     assert problem.warning and "994 on b; 995 on a; 999 on c" in problem.problem
 
 
 def test_the_id_of_a_host_outside_the_shared_directory_does_not_matter():
-    assert list(accounts.evaluate(*cluster([995, 995, 999], sharing="ab"))) == []
+    assert list(accounts.check_host_account_ids(*cluster([995, 995, 999], sharing="ab"))) == []
 
 
 def test_a_configured_id_that_another_account_has_is_an_error():
-    (problem,) = accounts.evaluate(*cluster([None, None], 600, blocked="b"))
+    (problem,) = accounts.check_host_account_ids(*cluster([None, None], 600, blocked="b"))
     assert not problem.warning and "polkitd on b" in problem.problem
 
 
@@ -62,7 +62,7 @@ def test_a_default_id_must_not_collide_with_a_configured_one():
     needs["a"]["security"]["account"] = {"name": "spark-master", "id": 377}
     needs["a"]["accounts"]["spark_gid"] = {"kind": "group", "name": "spark", "id": 378}
     needs["a"]["accounts"]["spark_submit_gid"] = {"kind": "group", "name": "spark-submit", "id": 0}
-    errors = [(problem.variable, problem.value) for problem in accounts.evaluate(needs, probes) if not problem.warning]
+    errors = [(problem.variable, problem.value) for problem in accounts.check_host_account_ids(needs, probes) if not problem.warning]
     assert errors == [("spark_uid", "377"), ("spark_submit_gid", "378")]
 
 
@@ -73,11 +73,15 @@ def test_the_probe_reads_ids_holders_and_network_mounts(tmp_path):
         "existing": {"kind": "user", "name": "daemon", "id": 0},
         "blocked": {"kind": "group", "name": "no-such-group", "id": 1},
     }
-    assert accounts_probe.probe(wanted, table) == {"ids": {"existing": 1}, "holders": {"blocked": "daemon"}, "network_mounts": ["/data"]}
+    assert accounts_probe.probe_accounts(wanted, table) == {
+        "ids": {"existing": 1},
+        "holders": {"blocked": "daemon"},
+        "network_mounts": ["/data"],
+    }
 
 
 @pytest.mark.parametrize("account", account_ids.ALL)
 @pytest.mark.parametrize(("number", "name"), [(1, "daemon"), (1_234_567, "")])
 def test_the_holder_of_an_id_is_found(account, number, name):
-    done = subprocess.run(["sh", "-c", account_ids.holder_query(account, number)], capture_output=True, text=True)
-    assert account_ids.holder(f"Welcome\n{done.stdout}", number) == name
+    done = subprocess.run(["sh", "-c", account_ids.id_owner_query(account, number)], capture_output=True, text=True)
+    assert account_ids.parse_id_owner(f"Welcome\n{done.stdout}", number) == name

@@ -15,13 +15,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size, connect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.modules.preflight_host import usable_cores
-from sparkd.config.precedence import inherit, with_cluster_defaults
+from sparkd.config.precedence import add_cluster_defaults, inherit_cluster_defaults
 from sparkd.core import sizes
-from sparkd.core.memory_limits import amounts_of
+from sparkd.core.memory_limits import parse_non_heap_amounts
 from sparkd.core.sizes import ProcessSize
 from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue
 from sparkd.rpc.spark.messages import Profile
-from sparkd.spark_peers.descriptions import default_profile
+from sparkd.spark_peers.descriptions import default_resource_profile
 
 DYNAMIC = {"spark.dynamicAllocation.enabled": "true"}
 THREE_HOSTS = [(16, 64)] * 3
@@ -31,7 +31,7 @@ def compute(hosts, explicit=DYNAMIC, record=None, **settings):
     """Compute the sizes for hosts, given as (cores, GiB), that all run a master, ZooKeeper and the shuffle service."""
     hardware = {f"w{number}": Capacity(cores, gib * 1024) for number, (cores, gib) in enumerate(hosts)}
     request = {"cores": 0, "memory_mb": 0, "services_mb": 1280, "limits": True, **settings}
-    return auto_size.compute(dict.fromkeys(hardware, request), hardware, explicit, record)
+    return auto_size.compute_sizes(dict.fromkeys(hardware, request), hardware, explicit, record)
 
 
 def start_driver(defaults, offers, submitted, limits=True, default_cores=None):
@@ -39,7 +39,7 @@ def start_driver(defaults, offers, submitted, limits=True, default_cores=None):
     harness = CoreHarness(Policy(memory_limits=limits, queues=(Queue("default", 100),), default_cores=default_cores))
     for name, offer in offers.items():
         harness.add_worker(name, *offer, features=("limits", "defaults"))
-    driver_id = harness.submit(with_cluster_defaults(DriverDescription("python", properties=submitted or {}), defaults))
+    driver_id = harness.submit(add_cluster_defaults(DriverDescription("python", properties=submitted or {}), defaults))
     harness.sync()
     assert harness.driver(driver_id).state == "RUNNING"
     return harness
@@ -50,11 +50,13 @@ def run_job(defaults, offers, submitted=None, builder=None, limits=True, default
     harness = start_driver(defaults, offers, submitted, limits, default_cores)
     (driver_id,) = harness.cluster.drivers
     properties = {**harness.driver(driver_id).description.properties, **(builder or {})}
-    size = ProcessSize.of(properties, "executor")
-    max_cores = sizes.count(properties, "spark.cores.max") or None
-    sent = described(profile=Profile(0, size.cores, size.heap_mb, other_memory=amounts_of(properties, "executor")), max_cores=max_cores)
+    size = ProcessSize.from_properties(properties, "executor")
+    max_cores = sizes.parse_count_property(properties, "spark.cores.max") or None
+    sent = described(
+        profile=Profile(0, size.cores, size.heap_mb, other_memory=parse_non_heap_amounts(properties, "executor")), max_cores=max_cores
+    )
     command = dataclasses.replace(sent.command, environment={sizes.VARIABLE: properties.get(sizes.PROPERTY, "")})
-    profile = default_profile(dataclasses.replace(sent, command=command), harness.cluster.policy)
+    profile = default_resource_profile(dataclasses.replace(sent, command=command), harness.cluster.policy)
     app_id = harness.register_app(ApplicationDescription("job", max_cores=max_cores, profile=profile, driver_id=driver_id))
     harness.sync()
     return harness.cluster.applications[app_id]
@@ -78,8 +80,11 @@ def test_a_job_runs_on_any_mix_of_hosts_and_after_the_loss_of_any_worker(count, 
     for hosts in itertools.combinations_with_replacement([(2, 4), (2, 6), (4, 32), (16, 16), (128, 1024)], count):
         computed = compute(hosts, limits=limits)
         assert all("The default executor has only" in warning for warning in computed.warnings)
-        assert inherit({}, computed.properties).values["spark.executor.memory"] == computed.properties["spark.executor.memory"]
-        assert 500 <= ProcessSize.of(computed.properties, "executor").heap_mb < 32 * 1024
+        assert (
+            inherit_cluster_defaults({}, computed.properties).values["spark.executor.memory"]
+            == computed.properties["spark.executor.memory"]
+        )
+        assert 500 <= ProcessSize.from_properties(computed.properties, "executor").heap_mb < 32 * 1024
         for remaining in itertools.combinations(computed.offers.items(), max(1, count - 1)):
             assert run_job(computed.properties, dict(remaining), limits=limits).executors, hosts
 
@@ -131,7 +136,7 @@ def test_an_executor_with_any_number_of_a_hosts_cores_fits(host):
 )
 def test_computed_memory_shrinks_until_the_chosen_sizes_fit(hosts, settings):
     computed = compute(hosts)
-    assert inherit(settings, computed.properties).values.items() >= settings.items()
+    assert inherit_cluster_defaults(settings, computed.properties).values.items() >= settings.items()
     assert run_job(computed.properties, computed.offers, settings).executors
 
 
@@ -162,7 +167,7 @@ def test_a_local_master_gets_at_most_its_cores_share_of_the_memory(cores):
 def test_sparks_variables_are_explicit_sizes():
     variables = {"spark_auto_size": True, "spark_environment": {"SPARK_EXECUTOR_MEMORY": "20g", "SPARK_EXECUTOR_CORES": 3}}
     variables["spark_defaults"] = {"spark.executor.cores": 2}
-    explicit = auto_size.request(inventory({"spark_masters": ["a"], "spark_workers": ["a"]}, variables), "a")["properties"]
+    explicit = auto_size.build_sizing_request(inventory({"spark_masters": ["a"], "spark_workers": ["a"]}, variables), "a")["properties"]
     properties = compute(THREE_HOSTS, explicit).properties
     assert (properties["spark.executor.memory"], properties["spark.executor.cores"]) == ("20480m", "2")
 
@@ -203,7 +208,7 @@ def test_a_submitted_heap_wins_even_if_it_equals_the_computed_heap():
     ],
 )
 def test_the_parallelism_and_the_drivers_overhead_follow_the_submission(submitted, key, value):
-    assert inherit(submitted, compute(THREE_HOSTS).properties).values.get(key) == value
+    assert inherit_cluster_defaults(submitted, compute(THREE_HOSTS).properties).values.get(key) == value
 
 
 def test_explicit_values_win():
@@ -231,8 +236,14 @@ def test_each_service_of_a_host_keeps_its_memory():
     variables = {"spark_daemons": "sparkd", "spark_auto_size": True, "spark_shuffle_service": True}
     variables["spark_defaults"] = {"spark.db.password": "x", **DYNAMIC}
     hosts = inventory(groups | {"spark_workers": ["all-in-one", "plain"]}, variables)
-    assert auto_size.request(hosts, "all-in-one")["services_mb"] == 512 + 256 + 1408 + 2432 + 512
-    assert auto_size.request(hosts, "plain") == {"cores": 0, "memory_mb": 0, "services_mb": 512, "limits": False, "properties": DYNAMIC}
+    assert auto_size.build_sizing_request(hosts, "all-in-one")["services_mb"] == 512 + 256 + 1408 + 2432 + 512
+    assert auto_size.build_sizing_request(hosts, "plain") == {
+        "cores": 0,
+        "memory_mb": 0,
+        "services_mb": 512,
+        "limits": False,
+        "properties": DYNAMIC,
+    }
     assert "may exhaust" in compute([(2, 4)], services_mb=5120).warnings[0]
 
 
@@ -263,7 +274,7 @@ def test_the_job_of_the_molecule_scenario_gets_a_scaled_executor():
 @pytest.mark.parametrize("gib", [8, 24])
 def test_a_job_in_client_mode_uses_both_cores_of_a_single_worker(gib):
     computed = compute([(2, gib)])
-    size = ProcessSize.of(computed.properties, "executor")
+    size = ProcessSize.from_properties(computed.properties, "executor")
     assert size.cores == 1
     assert 2 * (size.heap_mb + size.overhead_mb) <= computed.offers["w0"].memory_mb
 
@@ -275,8 +286,8 @@ def test_task_cpus_raise_the_computed_executor_of_connect_and_of_a_bundle():
     variables |= {"cluster_secure": False, "cluster_leaving_properties": {}, "spark_worker_timeout_s": 15}
     variables |= {"spark_auto_size": True, "__preflight_sizes": {"properties": computed}}
     variables |= {"spark_connect_properties": {"spark.task.cpus": 2}, "client_spark_defaults": {"spark.task.cpus": 2}}
-    assert connect_settings.properties(variables | {"_spark_connect_jar": "/cleaner.jar"})["spark.executor.cores"] == "2"
-    assert bundle_settings.properties(variables, "", False, inherited=computed)["spark.executor.cores"] == "2"
+    assert connect_settings.server_properties(variables | {"_spark_connect_jar": "/cleaner.jar"})["spark.executor.cores"] == "2"
+    assert bundle_settings.build_spark_properties(variables, "", False, inherited=computed)["spark.executor.cores"] == "2"
 
 
 def test_preflight_accepts_an_executor_that_the_leader_will_shrink():
@@ -284,12 +295,12 @@ def test_preflight_accepts_an_executor_that_the_leader_will_shrink():
     variables = {"spark_connect_cores": 2, "spark_default_cores": 2, "spark_defaults": {"spark.executor.cores": 3}}
     for is_computed, expected in ((False, 2), (True, 0)):
         hosts = inventory(groups, variables | {"spark_auto_size": is_computed, "spark_warehouse_dir": "/mnt/warehouse"})
-        assert len([*connect.check(hosts), *preflight_defaults.check(hosts)]) == expected
+        assert len([*connect.check_inventory(hosts), *preflight_defaults.check_spark_defaults(hosts)]) == expected
 
 
 def test_a_worker_reserves_the_memory_of_a_service_that_the_catalogue_gains(monkeypatch):
     hosts = inventory(everyone={"spark_daemons": "sparkd", "spark_auto_size": True, "spark_thrift_memory": "2g"})
-    before = auto_size._services_mb(hosts, "spark84")
+    before = auto_size._services_memory_mb(hosts, "spark84")
     thrift = dataclasses.replace(service_definitions.SERVICES["history"], name="thrift", group="spark_workers", heap="spark_thrift_memory")
     monkeypatch.setitem(service_definitions.SERVICES, "thrift", thrift)
-    assert auto_size._services_mb(hosts, "spark84") - before == 2048 + auto_size.JVM_OVERHEAD_MB
+    assert auto_size._services_memory_mb(hosts, "spark84") - before == 2048 + auto_size.JVM_OVERHEAD_MB

@@ -18,7 +18,7 @@ def unused_checks(path, plugin_code):
 def test_every_check_is_called():
     plugin_code = "".join(path.read_text() for path in ROOT.glob("plugins/**/*.py"))
     unused = [name for path in ROOT.glob("plugins/module_utils/preflight/*.py") for name in unused_checks(path, plugin_code)]
-    assert unused == [], "add these checks to `check` in rules.py or host_rules.py"
+    assert unused == [], "add these checks to `run_inventory_checks` in rules.py or `run_host_checks` in host_rules.py"
 
 
 def test_an_unlisted_check_is_found(tmp_path):

@@ -53,8 +53,8 @@ def default_inventory(variables):
 
 
 def needs(variables):
-    planned = requirements.plan(default_inventory(variables))
-    return {host: requirements.requirements_of(planned, host) for host in planned["hosts"]}
+    planned = requirements.build_cluster_requirements(default_inventory(variables))
+    return {host: requirements.host_requirements(planned, host) for host in planned["hosts"]}
 
 
 def master(record="", adaptive=True, has_spark=True, secure=True, **facts):
@@ -63,7 +63,7 @@ def master(record="", adaptive=True, has_spark=True, secure=True, **facts):
 
 
 def needs_consent(variables, facts):
-    return bool(list(new_defaults.evaluate(needs(variables), {MASTER: facts})))
+    return bool(list(new_defaults.check_new_defaults_accepted(needs(variables), {MASTER: facts})))
 
 
 @pytest.mark.parametrize(
@@ -82,28 +82,28 @@ def needs_consent(variables, facts):
     ],
 )
 def test_recommended_properties_never_contradict_the_inventory(variables, expected):
-    assert recommended.spark_defaults(default_inventory(variables).values[MASTER]) == expected
+    assert recommended.effective_spark_defaults(default_inventory(variables).values[MASTER]) == expected
 
 
 def test_computed_sizes_account_for_the_recommended_dynamic_allocation():
-    assert auto_size.request(default_inventory({}), MASTER)["properties"] == {"spark.dynamicAllocation.enabled": "true"}
+    assert auto_size.build_sizing_request(default_inventory({}), MASTER)["properties"] == {"spark.dynamicAllocation.enabled": "true"}
 
 
 @pytest.mark.parametrize("leftover", [{}, {"cluster_defaults": "0.7"}, {"cluster_defaults": 0.6}, {"spark_inherit_defaults": True}])
 def test_the_defaults_and_leftover_variables_cause_no_warning(leftover):
-    assert rules.check(default_inventory(leftover)) == []
+    assert rules.run_inventory_checks(default_inventory(leftover)) == []
 
 
 @pytest.mark.parametrize("value", [False, "false", "no"])
 def test_the_inheritance_cannot_be_turned_off(value):
     properties = {"spark.sql.session.timeZone": "UTC"}
-    problem = one(rules.check(default_inventory({"spark_inherit_defaults": value, "spark_defaults": properties})))
+    problem = one(rules.run_inventory_checks(default_inventory({"spark_inherit_defaults": value, "spark_defaults": properties})))
     assert (problem.variable, problem.warning) == ("spark_inherit_defaults", False)
     assert problem.problem.endswith(f"would gain these properties: {', '.join(WITH_SERVICE)}, spark.sql.session.timeZone.")
 
 
 def test_the_apache_daemons_are_open_only_on_request():
-    problems = {problem.variable: problem for problem in rules.check(default_inventory({"spark_daemons": "apache"}))}
+    problems = {problem.variable: problem for problem in rules.run_inventory_checks(default_inventory({"spark_daemons": "apache"}))}
     assert (problems["cluster_secure"].value, problems["cluster_secure"].warning) == ("true by default", False)
     assert problems["cluster_secure"].fix.startswith("set cluster_secure: false")
 
@@ -142,7 +142,7 @@ def test_other_deployed_defaults_need_consent(variables, facts):
 
 def test_the_problem_names_the_settings_that_differ():
     facts = {MASTER: master(json.dumps(RECORD_0_7 | {"zookeeper_leader_timeout_ms": 0}))}
-    assert one(list(new_defaults.evaluate(needs({}), facts))).problem.endswith(": zookeeper_leader_timeout_ms.")
+    assert one(list(new_defaults.check_new_defaults_accepted(needs({}), facts))).problem.endswith(": zookeeper_leader_timeout_ms.")
 
 
 def test_the_apache_daemons_need_no_adaptive_defaults():
@@ -151,26 +151,30 @@ def test_the_apache_daemons_need_no_adaptive_defaults():
 
 def test_consent_is_needed_only_once_and_only_for_an_earlier_deployment():
     assert not needs_consent({}, master(has_spark=False, adaptive=False))
-    assert list(new_defaults.evaluate(needs({}), {MASTER: master(), "spark83": master(CURRENT_DEFAULTS)})) == []
+    assert list(new_defaults.check_new_defaults_accepted(needs({}), {MASTER: master(), "spark83": master(CURRENT_DEFAULTS)})) == []
 
 
 def test_an_open_cluster_needs_an_explicit_choice():
     facts = {MASTER: master(secure=False)}
-    problem = one(security_switch.forgotten(needs({}), facts))
+    problem = one(security_switch.check_unset_security_variables(needs({}), facts))
     assert (problem.variable, problem.value) == ("cluster_secure", "not set")
     assert "cluster_secure: false" in problem.fix and "cluster_secure: true" in problem.fix
     for choice in (True, False):
-        assert security_switch.forgotten(needs({"cluster_secure": choice}), facts) == []
+        assert security_switch.check_unset_security_variables(needs({"cluster_secure": choice}), facts) == []
 
 
 def test_the_apache_daemons_have_only_one_choice():
-    problem = one(security_switch.forgotten(needs({}), {MASTER: master(secure=False, daemons={"spark-master.service": "apache"})}))
+    problem = one(
+        security_switch.check_unset_security_variables(
+            needs({}), {MASTER: master(secure=False, daemons={"spark-master.service": "apache"})}
+        )
+    )
     assert "cluster_secure: false" in problem.fix and "cluster_secure: true" not in problem.fix
 
 
 @pytest.mark.parametrize("facts", [master(), master(secure=False, has_spark=False)], ids=["secure", "hand-built"])
 def test_other_clusters_need_no_choice(facts):
-    assert security_switch.forgotten(needs({}), {MASTER: facts}) == []
+    assert security_switch.check_unset_security_variables(needs({}), {MASTER: facts}) == []
     assert not security_switch.turns_security_on(needs({}), {MASTER: facts})
 
 
@@ -178,4 +182,4 @@ def test_securing_an_open_cluster_stops_zookeeper_even_if_it_has_tls():
     facts = {MASTER: master(secure=False)}
     facts[MASTER]["security"]["zookeeper_tls"] = True
     assert security_switch.turns_security_on(needs({"cluster_secure": True}), facts)
-    assert security_switch.find(needs({"cluster_secure": True}), facts).stops_zookeeper
+    assert security_switch.find_required_switch(needs({"cluster_secure": True}), facts).stops_zookeeper

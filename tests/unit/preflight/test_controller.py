@@ -13,7 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils import control
 
 
 def check(**variables: Any) -> list[Problem]:
-    return list(controller.check(Inventory({"spark_masters": ["a"]}, {"a": variables}, {}, {}, {})))
+    return list(controller.find_controller_problems(Inventory({"spark_masters": ["a"]}, {"a": variables}, {}, {}, {})))
 
 
 @pytest.mark.parametrize(("version", "rejected"), [("43.0.0", True), ("45.0.0", False), ("99.0.0", False)])
@@ -56,7 +56,7 @@ def test_an_unwritable_directory_is_reported_with_its_variable(tmp_path: Path) -
     (problem,) = check(cluster_cache_dir=str(blocked))
     assert problem.variable == "cluster_cache_dir" and "SPARK_HA_CACHE" in problem.fix
     with pytest.raises(ValueError, match="monitoring_dir"):
-        controller.writable(str(blocked), "monitoring_dir")
+        controller.require_writable_directory(str(blocked), "monitoring_dir")
     with pytest.raises(artifacts.ArtifactError, match="cluster_cache_dir"), artifacts.cache_lock(blocked, "spark"):
         pass
-    assert check(cluster_cache_dir=new) == [] and controller.writable(new, "monitoring_dir") == new
+    assert check(cluster_cache_dir=new) == [] and controller.require_writable_directory(new, "monitoring_dir") == new

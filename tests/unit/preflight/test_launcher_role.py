@@ -26,25 +26,25 @@ def write(root: Path, files: dict[str, str]) -> None:
 
 def test_the_unit_files_of_running_jobs_are_removed_later():
     idle = "spark-jobs:x:996:alice,spark\r\nActiveState=active\r\nUnitFileState=enabled\r\n"
-    assert launcher.parse(idle) == launcher.State(["alice", "spark"], True, True, False)
-    assert launcher.unit_files(launcher.parse(idle), False) == dict.fromkeys(LAUNCHER_UNITS, False)
-    assert launcher.unit_files(launcher.parse(idle + JOB), False) == {"spark-launcher.socket": False}
-    assert launcher.unit_files(launcher.parse(idle + JOB), True) == dict.fromkeys(LAUNCHER_UNITS, True)
+    assert launcher.parse_state(idle) == launcher.State(["alice", "spark"], True, True, False)
+    assert launcher.desired_unit_files(launcher.parse_state(idle), False) == dict.fromkeys(LAUNCHER_UNITS, False)
+    assert launcher.desired_unit_files(launcher.parse_state(idle + JOB), False) == {"spark-launcher.socket": False}
+    assert launcher.desired_unit_files(launcher.parse_state(idle + JOB), True) == dict.fromkeys(LAUNCHER_UNITS, True)
 
 
 @pytest.mark.parametrize(
     ("group", "member", "option"), [("", True, ["--add"]), ("", False, []), ("g:x:1:spark", True, []), ("g:x:1:spark", False, ["--delete"])]
 )
 def test_membership_changes_only_if_it_differs(group, member, option):
-    assert launcher.membership(launcher.parse(group), "spark", "g", member)[1:2] == option
+    assert launcher.group_membership_command(launcher.parse_state(group), "spark", "g", member)[1:2] == option
 
 
 @pytest.mark.parametrize(("users", "members", "option"), [(False, "", "--add"), (True, "spark", "--delete")])
 def test_the_action_starts_the_socket_and_lets_spark_run_jobs_only_without_separate_users(users, members, option):
     variables = {"cluster_has_launcher": True, "spark_separate_users": users, "spark_user": "spark", "spark_jobs_group": "jobs"}
-    action = Mock(variables=variables, result={"paths": ["changed"]}, query=lambda _: (0, f"jobs:x:1:{members}"))
-    job_launcher.ActionModule.steps(action)
-    assert [" ".join(call.args) for call in action._run.call_args_list] == [
+    action = Mock(variables=variables, result={"paths": ["changed"]}, run_read_only_command=lambda _: (0, f"jobs:x:1:{members}"))
+    job_launcher.ActionModule.run_steps(action)
+    assert [" ".join(call.args) for call in action._run_unless_check_mode.call_args_list] == [
         f"gpasswd {option} spark jobs",
         "systemctl daemon-reload",
         "systemctl enable spark-launcher.socket",
@@ -53,9 +53,9 @@ def test_the_action_starts_the_socket_and_lets_spark_run_jobs_only_without_separ
 
 
 def test_limits_require_sparkd_on_all_masters_and_workers():
-    assert list(rules.check(inventory(everyone=LIMITED))) == []
-    (apache,) = rules.check(inventory(everyone={"spark_job_limits": True}))
-    (partial,) = rules.check(inventory(everyone=LIMITED, hosts={"spark84": {"spark_job_limits": False}}))
+    assert list(rules.check_job_limits_setting(inventory(everyone=LIMITED))) == []
+    (apache,) = rules.check_job_limits_setting(inventory(everyone={"spark_job_limits": True}))
+    (partial,) = rules.check_job_limits_setting(inventory(everyone=LIMITED, hosts={"spark84": {"spark_job_limits": False}}))
     assert "spark_daemons: sparkd" in apache.fix and partial.hosts == ("spark84",)
 
 
@@ -69,9 +69,9 @@ def test_limits_require_sparkd_on_all_masters_and_workers():
     ],
 )
 def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, expected):
-    needs = {host: {"launcher": rules.request(inventory(everyone=LIMITED), host)}}
+    needs = {host: {"launcher": rules.build_probe_request(inventory(everyone=LIMITED), host)}}
     facts = {"launcher": {"controllers": ["cpu", "memory"], "untrusted": {}, **found}}
-    problems = [problem.problem for problem in rules.evaluate(needs, {host: {"facts": facts}})]
+    problems = [problem.problem for problem in rules.check_host_prerequisites(needs, {host: {"facts": facts}})]
     assert [expected in problem for problem in problems] == ([True] if expected else [])
 
 
@@ -85,10 +85,12 @@ def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, expected):
 )
 def test_the_probe_finds_the_controllers_that_systemd_can_use(tmp_path, files, expected):
     write(tmp_path, files)
-    assert launcher_probe.probe({"limits": True, "code": {}}, tmp_path)["controllers"] == expected
+    assert launcher_probe.probe_launcher_prerequisites({"limits": True, "code": {}}, tmp_path)["controllers"] == expected
 
 
 def test_the_probe_finds_code_that_other_accounts_can_change(tmp_path):
     tmp_path.chmod(0o777)
-    found = launcher_probe.probe({"limits": False, "code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, tmp_path)
+    found = launcher_probe.probe_launcher_prerequisites(
+        {"limits": False, "code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, tmp_path
+    )
     assert found["untrusted"] == {"bad": str(tmp_path)}

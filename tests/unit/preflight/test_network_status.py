@@ -24,7 +24,7 @@ class Run:
         for number, own_groups in enumerate(groups):
             name, address = f"h{number}", f"10.0.0.{number}"
             network = {"names": {name: {"addresses": [address]}}, "listeners": {str(port): [address] for port in LISTENING}}
-            probe = {"address": name, "network": network, "connections": network_ports.status_request(own_groups, VARIABLES.get)}
+            probe = {"address": name, "network": network, "connections": network_ports.required_ports_for_status(own_groups, VARIABLES.get)}
             self.registered[name] = {"__status_probe": {"probe": probe}}
         self.variables = {"hostvars": self, "ansible_play_hosts": list(self.registered)}
 
@@ -32,12 +32,12 @@ class Run:
         return self.registered[name]
 
     def endpoints(self):
-        return {name: work["connect"] for name, work in json.loads(status_connections.plan(self.variables, "")).items()}
+        return {name: work["connect"] for name, work in json.loads(status_connections.plan_connection_tests(self.variables, "")).items()}
 
     def evaluate(self, errors, earlier=""):
         for name, registered in self.registered.items():
             registered["__status_connections"] = {"measured": {"errors": errors.get(name, {}), "firewall": "ufw"}}
-        return status_connections.evaluate(self.variables, earlier)
+        return status_connections.evaluate_connection_tests(self.variables, earlier)
 
     def findings(self, errors):
         result = self.evaluate(errors, self.evaluate(errors).failed)

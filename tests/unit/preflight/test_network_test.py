@@ -34,23 +34,23 @@ def cluster(workers: int = 3, **common: Any) -> dict[str, Node]:
 
 def verdict(nodes: dict[str, Node], blocks: Callable[[Link], bool], error: str = "timed out", **measured: Any) -> Any:
     results = {name: {"errors": {}, "closed": [], "stopped": True, "firewall": "", **measured} for name in nodes}
-    for link in filter(blocks, (link for _, links in network.plan(nodes).values() for link in links)):
-        results[link.source]["errors"][f"{nodes[link.destination].ip}:{network.tested_port(link.ports)}"] = error
-    return network_report.verdict(nodes, results)
+    for link in filter(blocks, (link for _, links in network.plan_network_tests(nodes).values() for link in links)):
+        results[link.source]["errors"][f"{nodes[link.destination].ip}:{network.representative_port(link.ports)}"] = error
+    return network_report.evaluate_network_test(nodes, results)
 
 
 def test_the_connections_grow_linearly() -> None:
-    assert len({link for _, links in network.plan(cluster(200)).values() for link in links}) == 200 * 5
+    assert len({link for _, links in network.plan_network_tests(cluster(200)).values() for link in links}) == 200 * 5
 
 
 def test_only_changed_hosts_are_tested_again() -> None:
     records = verdict(cluster(), lambda _: False).records
     nodes = {name: replace(node, record=records[name]) for name, node in reversed(cluster().items())}
-    assert not network.plan(nodes)
-    assert list(network.plan(cluster(4) | nodes)) == ["w3"]
-    assert len(network.plan(nodes | {"m": replace(nodes["m"], ports={"7177": "spark"})})) == 4
-    assert list(network.plan(nodes | {"clone": replace(nodes["w0"], name="clone")})) == ["clone"]
-    assert network.is_copy("clone", records["w0"]) and not network.is_copy("w0", records["w0"])
+    assert not network.plan_network_tests(nodes)
+    assert list(network.plan_network_tests(cluster(4) | nodes)) == ["w3"]
+    assert len(network.plan_network_tests(nodes | {"m": replace(nodes["m"], ports={"7177": "spark"})})) == 4
+    assert list(network.plan_network_tests(nodes | {"clone": replace(nodes["w0"], name="clone")})) == ["clone"]
+    assert network.is_record_of_another_host("clone", records["w0"]) and not network.is_record_of_another_host("w0", records["w0"])
 
 
 def test_an_incomplete_test_is_not_recorded() -> None:
@@ -95,8 +95,8 @@ def test_the_commands_admit_each_host_and_the_clients(firewall: str, rule_count:
 @pytest.mark.parametrize(("secure", "ports"), [(True, [6066, 8080]), (False, [6066, 8080, 8081])])
 def test_clients_need_a_workers_web_ui_only_on_an_open_cluster(secure: bool, ports: list[int]) -> None:
     hosts = inventory(everyone={"cluster_secure": secure, "spark_rest_enabled": True})
-    (host, *_) = sorted(set(hosts.members("spark_masters")) & set(hosts.members("spark_workers")))
-    assert network_ports.request(hosts, host)["client_ports"] == ports
+    (host, *_) = sorted(set(hosts.hosts_in_group("spark_masters")) & set(hosts.hosts_in_group("spark_workers")))
+    assert network_ports.required_ports(hosts, host)["client_ports"] == ports
 
 
 def test_a_refused_connection_passes_only_if_nothing_listens() -> None:
@@ -116,22 +116,22 @@ def test_the_listeners_release_their_ports(tmp_path: Path, monkeypatch: pytest.M
     ports = free_ports(2)
     endpoints = [f"127.0.0.1:{port}" for port in ports]
     with socket.create_server(("127.0.0.1", ports[0])):
-        network_probe.listen("127.0.0.1", ports, 60, "control")
-        assert network_probe.connect(endpoints) == {}
-        assert network_probe.stop("control")
-        assert network_probe.connect(endpoints) == {endpoints[1]: "refused"}
-    network_probe.listen("127.0.0.1", ports, 0.05, "control")
+        network_probe.start_test_listeners("127.0.0.1", ports, 60, "control")
+        assert network_probe.probe_tcp_endpoints(endpoints) == {}
+        assert network_probe.stop_test_listeners("control")
+        assert network_probe.probe_tcp_endpoints(endpoints) == {endpoints[1]: "refused"}
+    network_probe.start_test_listeners("127.0.0.1", ports, 0.05, "control")
     until(lambda: not Path("control").exists())
-    assert len(network_probe.connect(endpoints)) == 2 and not network_probe.stop("control")
+    assert len(network_probe.probe_tcp_endpoints(endpoints)) == 2 and not network_probe.stop_test_listeners("control")
 
 
 @pytest.mark.parametrize(("repeat", "record"), [(False, "m passed"), (True, "")])
 def test_a_repeated_test_ignores_the_record(monkeypatch: pytest.MonkeyPatch, repeat: bool, record: str) -> None:
     monkeypatch.setattr(network_test, "peers_with_variables", lambda *_: [({"host": "m", "address": "m", "ip": "10.0.0.9"}, {})])
-    monkeypatch.setattr(network_test, "requirements_of", lambda *_: {"network": {"kinds": ["control"], "ports": {}, "client_ports": []}})
+    monkeypatch.setattr(network_test, "host_requirements", lambda *_: {"network": {"kinds": ["control"], "ports": {}, "client_ports": []}})
     facts = {"names": {}, "layout": {"network_test": "m passed"}, "security": {"services": True}}
     hostvars = SimpleNamespace(raw_get=lambda _: {"__preflight_host": {"facts": facts}, "__preflight_verdict": complete(VerdictResult, {})})
-    (node,) = network_test._nodes(
+    (node,) = network_test._collect_network_nodes(
         {"hostvars": hostvars, "groups": {}, "ansible_play_hosts": ["m"], "__preflight_inventory": complete(InventoryResult, {})}, repeat
     )
     assert (node.record, node.new) == (record, False)

@@ -11,7 +11,11 @@ from preflight_samples import sample_facts, sample_need
 from project import ROOT
 from status_samples import APP
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.applications import fragile, judge, judge_restarts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.applications import (
+    check_version_change_impact,
+    check_worker_restart_impact,
+    hosts_unsafe_to_restart,
+)
 
 OTHER = {"id": "app-2", "name": "shell", "user": "bob"}
 
@@ -34,7 +38,9 @@ def found(
     need = sample_need(spark_version=wanted, extra_versions=extra or [], daemons=kind)
     master = sample_facts(spark_installed="4.2.0", daemons={"spark-master.service": kind}, master={"status": status, "apps": apps})
     worker = sample_facts(spark_installed="4.2.0", daemons={"spark-worker.service": kind}, master={}, spark_users=users)
-    return judge({"m": need, "w": need}, {"m": {"facts": master}, "w": {"facts": worker}, "x": {"trouble": "off"}}, accepted)
+    return check_version_change_impact(
+        {"m": need, "w": need}, {"m": {"facts": master}, "w": {"facts": worker}, "x": {"trouble": "off"}}, accepted
+    )
 
 
 @pytest.mark.parametrize("wanted", ["4.2.0", "4.2.1"])
@@ -104,12 +110,12 @@ def test_a_configuration_change_affects_the_applications_on_restarted_apache_wor
         "b": {"facts": sample_facts(**{**facts, "spark_users": [executor("app-2")]})},
         "c": {"facts": facts},
     }
-    assert fragile({"a": need, "b": need, "c": need}, measured) == ["a", "b"]
-    assert fragile({"a": {**need, "daemons": "sparkd"}}, measured) == []
-    (problem,) = judge_restarts({"a": "going to change: /etc/spark/spark-env.sh"}, measured, accepted=False)
+    assert hosts_unsafe_to_restart({"a": need, "b": need, "c": need}, measured) == ["a", "b"]
+    assert hosts_unsafe_to_restart({"a": {**need, "daemons": "sparkd"}}, measured) == []
+    (problem,) = check_worker_restart_impact({"a": "going to change: /etc/spark/spark-env.sh"}, measured, accepted=False)
     assert (problem.hosts, problem.warning) == (("a",), False)
     assert "spark-env.sh" in problem.problem and "app-1 (etl, user ann);" in problem.problem and "app-2" not in problem.problem
-    assert judge_restarts({}, measured, accepted=False) == []
+    assert check_worker_restart_impact({}, measured, accepted=False) == []
 
 
 @pytest.mark.parametrize(

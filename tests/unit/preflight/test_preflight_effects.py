@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, model, rules
 
 
 def check(everyone: dict[str, Any], **more: Any) -> list[model.Problem]:
-    return rules.check(inventory(everyone=everyone, **more))
+    return rules.run_inventory_checks(inventory(everyone=everyone, **more))
 
 
 @pytest.mark.parametrize(
@@ -97,10 +97,14 @@ def test_one_worker_must_offer_both_memory_and_cores(cores: int, warnings: int) 
 
 def test_the_hardware_limits_workers_without_a_configured_size() -> None:
     cluster = inventory(everyone={"spark_defaults": {"spark.executor.memory": "8g"}})
-    needs = {host: {"sizes": defaults.request(cluster, host)} for host in cluster.hosts}
+    needs = {host: {"sizes": defaults.build_sizes_request(cluster, host)} for host in cluster.host_names}
     small, large = ({"facts": {"memory_mb": size, "cores": 4}} for size in (8192, 16384))
-    assert "7168 MiB" in one(defaults.evaluate(needs, {"spark83": small, "spark84": small})).problem
-    assert defaults.evaluate(needs, {"spark83": small, "spark84": large}) == defaults.evaluate(needs, {"spark83": small}) == []
+    assert "7168 MiB" in one(defaults.check_sizes_against_hardware(needs, {"spark83": small, "spark84": small})).problem
+    assert (
+        defaults.check_sizes_against_hardware(needs, {"spark83": small, "spark84": large})
+        == defaults.check_sizes_against_hardware(needs, {"spark83": small})
+        == []
+    )
 
 
 @pytest.mark.parametrize("name", ["MY-VAR", "1ST", "A B", "spark.executor.memory", "A\n", "", "UID"])
@@ -131,7 +135,7 @@ def test_a_cluster_secret_that_the_daemons_cannot_load_is_rejected(secret):
 
 @pytest.mark.parametrize("secret", ['hun"ter\\2', "hunter2" * 20, "hun"])
 def test_escaped_truncated_and_short_secrets_are_masked(secret: str) -> None:
-    assert model.masked(model.Problem((), "name", model.show("name", secret), "", ""), [secret]).value == "(not shown)"
+    assert model.mask_secrets(model.Problem((), "name", model.format_value("name", secret), "", ""), [secret]).value == "(not shown)"
 
 
 @pytest.mark.parametrize(
@@ -153,7 +157,9 @@ def test_escaped_truncated_and_short_secrets_are_masked(secret: str) -> None:
 )
 def test_a_list_is_joined_with_the_separator_of_its_setting(name: str, items: list[str], text: str) -> None:
     *parents, last = name.rsplit(".", 1)
-    assert written({name: items}) == written({parents[0]: {last: items}} if parents else {last: items}) == {name: text}
+    assert (
+        flatten_properties({name: items}) == flatten_properties({parents[0]: {last: items}} if parents else {last: items}) == {name: text}
+    )
     assert check({"spark_defaults" if parents else "spark_environment": {name: items}}) == []
 
 

@@ -15,12 +15,12 @@ WITH = {**LAB, "spark_history": ["spark82"]}
 
 @pytest.mark.parametrize("place", ["/mnt/shared/history", "file:///mnt/shared", "hdfs://n:8020/history", "s3a://bucket/history"])
 def test_a_shared_directory_is_accepted(place: str) -> None:
-    assert not preflight_rules.check(inventory(WITH, {"spark_history_dir": place, "spark_connectors": ["s3"]}))
+    assert not preflight_rules.run_inventory_checks(inventory(WITH, {"spark_history_dir": place, "spark_connectors": ["s3"]}))
 
 
 def test_a_single_host_needs_no_shared_directory() -> None:
     groups = {group: ["h"] for group in WITH}
-    assert not preflight_rules.check(inventory(groups))
+    assert not preflight_rules.run_inventory_checks(inventory(groups))
 
 
 @pytest.mark.parametrize(
@@ -40,14 +40,14 @@ def test_a_single_host_needs_no_shared_directory() -> None:
 def test_a_missing_invalid_or_conflicting_directory_is_rejected(
     everyone: dict[str, Any], variable: str, value: str, problem: str, fix: str
 ) -> None:
-    found = one(preflight_rules.check(inventory(WITH, everyone)))
+    found = one(preflight_rules.run_inventory_checks(inventory(WITH, everyone)))
     assert not found.warning and found.variable == variable and value in found.value
     assert problem in found.problem and fix in found.fix
 
 
 def test_the_same_directory_in_spark_defaults_is_accepted() -> None:
     same = {"spark_history_dir": "/a", "spark_defaults": {"spark.eventLog.dir": "file:///a/"}}
-    assert not preflight_rules.check(inventory(WITH, same))
+    assert not preflight_rules.run_inventory_checks(inventory(WITH, same))
 
 
 USERS = {"cluster_secure": True, "spark_separate_users": True}
@@ -57,9 +57,9 @@ OPTION = "-Dspark.eventLog.dir=s3a://logs/spark"
 
 @pytest.mark.parametrize("place", ["s3a://logs/spark", " s3://logs ", "gs://logs/a", "abfss://logs@account.example/a"])
 def test_separate_users_reject_a_history_directory_in_an_object_store(place: str) -> None:
-    found = one(list(history.check(inventory(WITH, USERS | {"spark_history_dir": place}))))
+    found = one(list(history.check_event_log_settings(inventory(WITH, USERS | {"spark_history_dir": place}))))
     assert not found.warning and found.variable == "spark_history_dir" and "every job could read" in found.problem
-    assert not list(history.check(inventory(WITH, {"spark_history_dir": place})))
+    assert not list(history.check_event_log_settings(inventory(WITH, {"spark_history_dir": place})))
 
 
 @pytest.mark.parametrize(
@@ -76,15 +76,19 @@ def test_separate_users_reject_a_history_directory_in_an_object_store(place: str
 )
 def test_separate_users_reject_an_object_store_from_any_other_source(variables: dict[str, Any], source: str) -> None:
     groups = {**LAB, "spark_connect": ["spark84"]}
-    found = one(list(history.check(inventory(groups, USERS | variables))))
+    found = one(list(history.check_event_log_settings(inventory(groups, USERS | variables))))
     assert not found.warning and found.variable == f"{source}, spark.eventLog.dir"
-    assert not list(history.check(inventory(groups, variables)))
+    assert not list(history.check_event_log_settings(inventory(groups, variables)))
 
 
 @pytest.mark.parametrize("place", ["/mnt/shared/history", "file:///mnt/shared", "hdfs://n:8020/history"])
 def test_separate_users_accept_a_file_system_with_permissions(place: str) -> None:
-    assert not list(history.check(inventory(WITH, USERS | {"spark_history_dir": place, "spark_defaults": {"spark.eventLog.dir": place}})))
+    assert not list(
+        history.check_event_log_settings(
+            inventory(WITH, USERS | {"spark_history_dir": place, "spark_defaults": {"spark.eventLog.dir": place}})
+        )
+    )
 
 
 def test_a_history_directory_without_a_history_server_gets_no_event_logs() -> None:
-    assert not list(history.check(inventory(LAB, USERS | {"spark_history_dir": "s3a://logs/spark"})))
+    assert not list(history.check_event_log_settings(inventory(LAB, USERS | {"spark_history_dir": "s3a://logs/spark"})))

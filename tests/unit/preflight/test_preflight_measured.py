@@ -47,7 +47,9 @@ FACTS: dict[str, Any] = sample_facts(
 
 def judge(facts: dict[str, Any] | None = None, need: dict[str, Any] | None = None, **more: Any) -> list[preflight_model.Problem]:
     result = {"between": [999.5, 1000.5], "facts": {**copy.deepcopy(FACTS), **(facts or {})}, **more}
-    found: list[preflight_model.Problem] = preflight_measured.judge({"h": sample_need(**NEED | (need or {}))}, {"h": result}, LIMITS, LINES)
+    found: list[preflight_model.Problem] = preflight_measured.check_host_measurements(
+        {"h": sample_need(**NEED | (need or {}))}, {"h": result}, LIMITS, LINES
+    )
     return found
 
 
@@ -195,7 +197,7 @@ def test_a_failed_probe_is_reported_with_the_other_problems(trouble: str, unreac
         "h": {"trouble": trouble, "unreached": unreached, "between": [0, 1]},
         "g": {"between": [999, 1001], "facts": {**FACTS, "memory_mb": 1}},
     }
-    found = preflight_measured.judge({"h": NEED, "g": NEED}, measured, LIMITS, LINES)
+    found = preflight_measured.check_host_measurements({"h": NEED, "g": NEED}, measured, LIMITS, LINES)
     assert [problem.hosts for problem in found] == [("h",), ("g",)]
     assert trouble in found[0].problem
     assert fix in found[0].fix
@@ -205,7 +207,7 @@ def test_stored_server_ids_conflict_with_configured_ids() -> None:
     measured: dict[str, dict[str, Any]] = {
         host: {"between": [999, 1001], "facts": {**FACTS, "myid": kept}} for host, kept in (("a", "2"), ("b", ""))
     }
-    found = preflight_measured.judge({"a": NEED, "b": {**NEED, "myid": 2}}, measured, LIMITS, LINES)
+    found = preflight_measured.check_host_measurements({"a": NEED, "b": {**NEED, "myid": 2}}, measured, LIMITS, LINES)
     assert [problem.hosts for problem in found] == [("a", "b")]
 
 
@@ -227,31 +229,37 @@ def test_a_listening_port_is_seen_with_its_holder() -> None:
         server.bind(("127.0.0.1", 0))
         server.listen()
         port = server.getsockname()[1]
-        seen = preflight_host.ports([port, 1])
+        seen = preflight_host.find_port_owners([port, 1])
         assert list(seen) == [str(port)]
         assert seen[str(port)]["pid"] == os.getpid()
         assert seen[str(port)]["user"]
-    assert preflight_host.ports([port]) == {}
+    assert preflight_host.find_port_owners([port]) == {}
 
 
 def test_a_missing_path_is_measured_at_its_parent(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     # The file system is measured once, because other processes change its free space.
     monkeypatch.setattr(os, "statvfs", {tmp_path: os.statvfs(tmp_path)}.__getitem__)
-    assert preflight_host.disk(str(tmp_path / "a" / "b"))["free_mb"] == preflight_host.disk(str(tmp_path))["free_mb"]
+    assert (
+        preflight_host.measure_disk_space(str(tmp_path / "a" / "b"))["free_mb"]
+        == preflight_host.measure_disk_space(str(tmp_path))["free_mb"]
+    )
 
 
 def test_name_resolution() -> None:
-    assert preflight_host.resolve(["localhost", "no-such-name.invalid"]) == {"localhost": ["127.0.0.1"], "no-such-name.invalid": []}
+    assert preflight_host.resolve_host_names(["localhost", "no-such-name.invalid"]) == {
+        "localhost": ["127.0.0.1"],
+        "no-such-name.invalid": [],
+    }
 
 
 def test_java_release(tmp_path: Any) -> None:
-    assert preflight_host.java_release("") == ""
-    assert preflight_host.java_release(str(tmp_path)) == "missing"
+    assert preflight_host.read_java_version("") == ""
+    assert preflight_host.read_java_version(str(tmp_path)) == "missing"
     java = tmp_path / "bin" / "java"
     java.parent.mkdir()
     java.touch(0o755)
     (tmp_path / "release").write_text('IMPLEMENTOR="x"\nJAVA_VERSION="17.0.12"\n')
-    assert preflight_host.java_release(str(tmp_path)) == "17.0.12"
+    assert preflight_host.read_java_version(str(tmp_path)) == "17.0.12"
 
 
 def test_sparkd_needs_less_memory_than_a_jvm() -> None:
@@ -259,7 +267,7 @@ def test_sparkd_needs_less_memory_than_a_jvm() -> None:
     facts = {**copy.deepcopy(FACTS), "memory_mb": 700, "sparkd_python": "3.11", "machine": "x86_64"}
     for python, wanted in (("", 1), ("/usr/bin/python3", 0)):
         measured = {"h": {"between": [999.5, 1000.5], "facts": facts}}
-        found = preflight_measured.judge({"h": {**NEED, "sparkd_python": python}}, measured, limits, LINES)
+        found = preflight_measured.check_host_measurements({"h": {**NEED, "sparkd_python": python}}, measured, limits, LINES)
         assert len(found) == wanted
 
 
@@ -287,11 +295,14 @@ def test_the_active_version_is_the_link_target(tmp_path: Path) -> None:
     (tmp_path / "spark-4.2.0").mkdir()
     (tmp_path / "current").symlink_to("spark-4.2.0")
     (tmp_path / "theirs").symlink_to(tmp_path)
-    found = {name: preflight_host.installed(str(tmp_path), f"{tmp_path}/{name}") for name in ("current", "theirs", "none", "spark-4.2.0")}
+    found = {
+        name: preflight_host.installed_spark_version(str(tmp_path), f"{tmp_path}/{name}")
+        for name in ("current", "theirs", "none", "spark-4.2.0")
+    }
     assert found == {"current": "4.2.0", "theirs": "", "none": "", "spark-4.2.0": ""}
 
 
 def test_an_unresponsive_master_yields_an_empty_result() -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        assert preflight_host.master(f"127.0.0.1:{closed.getsockname()[1]}") == {}
+        assert preflight_host.query_master(f"127.0.0.1:{closed.getsockname()[1]}") == {}

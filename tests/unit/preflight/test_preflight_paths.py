@@ -26,7 +26,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.prob
     ],
 )
 def test_invalid_directories(everyone: dict[str, Any], variable: str, fix: str) -> None:
-    found = one(preflight_paths.check(inventory(everyone=everyone)))
+    found = one(preflight_paths.check_inventory_paths(inventory(everyone=everyone)))
     assert found.variable == variable
     assert fix in found.fix
 
@@ -36,7 +36,7 @@ def test_invalid_directories(everyone: dict[str, Any], variable: str, fix: str) 
     [{"spark_local_dir": ["/tmp"]}, {"spark_local_dir": ["/data"]}, {"spark_install_root": "/opt"}, {"zookeeper_data_log_dir": ""}],
 )
 def test_valid_directories(everyone: dict[str, Any]) -> None:
-    assert preflight_paths.check(inventory(everyone=everyone)) == []
+    assert preflight_paths.check_inventory_paths(inventory(everyone=everyone)) == []
 
 
 FILESYSTEM = {"spark_recovery_mode": "FILESYSTEM"}
@@ -59,7 +59,7 @@ FILESYSTEM = {"spark_recovery_mode": "FILESYSTEM"}
     ],
 )
 def test_unusable_values(everyone: dict[str, Any], variable: str, problem: str) -> None:
-    found = one(preflight_paths.check(inventory(everyone=everyone)))
+    found = one(preflight_paths.check_inventory_paths(inventory(everyone=everyone)))
     assert (found.variable, found.warning) == (variable, False)
     assert problem in found.problem
 
@@ -74,7 +74,7 @@ def test_unusable_values(everyone: dict[str, Any], variable: str, problem: str) 
     ],
 )
 def test_usable_values(everyone: dict[str, Any]) -> None:
-    assert preflight_paths.check(inventory(everyone=everyone)) == []
+    assert preflight_paths.check_inventory_paths(inventory(everyone=everyone)) == []
 
 
 @pytest.fixture
@@ -89,9 +89,12 @@ def problems(root: Path, everyone: dict[str, Any], mounts: str = "", hosts: dict
     """Probe this machine for each master, and evaluate the results."""
     (root / "mountinfo").write_text(mounts)
     planned = inventory(everyone={"spark_user": "nobody", "zookeeper_user": "nobody", **everyone}, hosts=hosts)
-    needs = {host: {"storage": preflight_paths.request(planned, host)} for host in planned.members("spark_masters")}
-    measured = {host: {"facts": {"storage": paths_probe.probe(need["storage"], root, root / "mountinfo")}} for host, need in needs.items()}
-    return list(preflight_paths.evaluate(needs, measured))
+    needs = {host: {"storage": preflight_paths.build_storage_request(planned, host)} for host in planned.hosts_in_group("spark_masters")}
+    measured = {
+        host: {"facts": {"storage": paths_probe.probe_storage_paths(need["storage"], root, root / "mountinfo")}}
+        for host, need in needs.items()
+    }
+    return list(preflight_paths.check_probed_paths(needs, measured))
 
 
 def test_a_configured_mount_must_be_mounted(root: Path) -> None:
@@ -147,15 +150,17 @@ def test_masters_must_see_the_same_cluster(root: Path) -> None:
 def test_a_master_without_an_account_sees_the_shared_cluster(root: Path) -> None:
     (root / "recovery").mkdir(mode=0o750)
     (root / "recovery/cluster").write_text('{"cluster_id": "abc"}')
-    assert paths_probe.recovery_state(f"{root}/recovery", "not-created-yet", "not-created-yet")["cluster"] == "abc"
+    assert paths_probe.read_recovery_directory_state(f"{root}/recovery", "not-created-yet", "not-created-yet")["cluster"] == "abc"
 
 
 @pytest.mark.parametrize("variable", ["spark_work_dir", "spark_local_dir"])
 def test_separate_users_need_acls(root: Path, variable: str) -> None:
     def found(path: str, users: bool) -> list[Problem]:
         planned = inventory(everyone={variable: [path] if variable == "spark_local_dir" else path, "spark_separate_users": users})
-        request = preflight_paths.request(planned, planned.members("spark_workers")[0])
-        return preflight_paths.evaluate({"w": {"storage": request}}, {"w": {"facts": {"storage": paths_probe.probe(request, root, root)}}})
+        request = preflight_paths.build_storage_request(planned, planned.hosts_in_group("spark_workers")[0])
+        return preflight_paths.check_probed_paths(
+            {"w": {"storage": request}}, {"w": {"facts": {"storage": paths_probe.probe_storage_paths(request, root, root)}}}
+        )
 
     assert "does not support POSIX ACLs" in one(found("/proc/spark/jobs", True)).problem
     assert found("/proc/spark/jobs", False) == found(f"{root}/jobs", True) == []
@@ -198,7 +203,10 @@ def test_one_warning_if_the_transaction_log_is_on_a_scratch_disk(
         "spark_environment": {"SPARK_LOCAL_DIRS": f"{root}/{environment}/local"} if environment else {},
     }
     planned = inventory({"zookeeper": ["a", "b", "c"], "spark_masters": ["a"], "spark_workers": ["b", "c", "d"]}, everyone)
-    needs = {host: {"storage": preflight_paths.request(planned, host)} for host in "abcd"}
-    measured = {host: {"facts": {"storage": paths_probe.probe(needs[host]["storage"], root, root / "mountinfo", sysfs)}} for host in needs}
-    found = [(problem.variable, problem.hosts, problem.warning) for problem in preflight_paths.evaluate(needs, measured)]
+    needs = {host: {"storage": preflight_paths.build_storage_request(planned, host)} for host in "abcd"}
+    measured = {
+        host: {"facts": {"storage": paths_probe.probe_storage_paths(needs[host]["storage"], root, root / "mountinfo", sysfs)}}
+        for host in needs
+    }
+    found = [(problem.variable, problem.hosts, problem.warning) for problem in preflight_paths.check_probed_paths(needs, measured)]
     assert found == ([("zookeeper_data_log_dir", ("b", "c"), True)] if shared else [])

@@ -25,7 +25,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     ],
 )
 def test_the_limit_is_a_count_or_a_percentage(limit: object, workers: int, allowed: int | None) -> None:
-    assert reachability.allowed_count(limit, workers) == allowed
+    assert reachability.max_unreachable_workers(limit, workers) == allowed
 
 
 @pytest.mark.parametrize(
@@ -40,19 +40,19 @@ def test_the_limit_is_a_count_or_a_percentage(limit: object, workers: int, allow
     ],
 )
 def test_a_plain_worker_runs_no_other_service(groups: list[str], plain: bool) -> None:
-    assert reachability.is_plain_worker(groups) is plain
+    assert reachability.is_worker_only_host(groups) is plain
 
 
 def test_the_error_says_how_to_raise_the_limit() -> None:
-    assert not reachability.check(["a", "b"], 20, "10%")
-    (problem,) = reachability.check(["a", "b", "c"], 20, "10%")
+    assert not reachability.check_unreachable_worker_limit(["a", "b"], 20, "10%")
+    (problem,) = reachability.check_unreachable_worker_limit(["a", "b", "c"], 20, "10%")
     assert problem.hosts == ("a", "b", "c")
     assert "preflight_max_unreachable_workers=3" in problem.fix
 
 
 def test_a_switch_of_the_daemon_implementation_needs_every_worker() -> None:
-    assert not reachability.check([], 20, "100%", switching=True)
-    (problem,) = reachability.check(["a"], 20, "100%", switching=True)
+    assert not reachability.check_unreachable_worker_limit([], 20, "100%", switching=True)
+    (problem,) = reachability.check_unreachable_worker_limit(["a"], 20, "100%", switching=True)
     assert problem.variable == "spark_daemons"
 
 
@@ -61,4 +61,4 @@ def test_a_switch_of_the_daemon_implementation_needs_every_worker() -> None:
 )
 def test_a_switch_is_detected_from_the_running_daemons(need: dict[str, object], switching: bool) -> None:
     measured = {"m": {"facts": sample_facts(daemons={"spark-master.service": "sparkd"})}}
-    assert preflight_measured.switches_daemons({"m": sample_need(**need)}, measured) is switching
+    assert preflight_measured.changes_daemon_implementation({"m": sample_need(**need)}, measured) is switching

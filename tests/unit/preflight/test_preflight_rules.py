@@ -72,14 +72,14 @@ GOOD: dict[str, dict[str, Any]] = {
 
 
 def test_a_common_variable_of_other_roles_is_not_rejected_as_a_typo() -> None:
-    found = preflight_rules.check(inventory(everyone={"reboot_timeout": 600, "new_worker": "x"}))
+    found = preflight_rules.run_inventory_checks(inventory(everyone={"reboot_timeout": 600, "new_worker": "x"}))
     assert len(found) == 2 and all(problem.warning for problem in found)
 
 
 @pytest.mark.parametrize("name", GOOD)
 def test_good_inventory_has_no_problem(name: str) -> None:
-    found = preflight_rules.check(inventory(**GOOD[name]))
-    assert not found, preflight_model.report(found, [], "")
+    found = preflight_rules.run_inventory_checks(inventory(**GOOD[name]))
+    assert not found, preflight_model.format_problems(found, [], "")
 
 
 BAD: dict[str, tuple[dict[str, Any], str, str, str, str]] = {
@@ -448,13 +448,13 @@ BAD: dict[str, tuple[dict[str, Any], str, str, str, str]] = {
 @pytest.mark.parametrize("name", BAD)
 def test_bad_inventory_has_exactly_its_problem(name: str) -> None:
     given_inventory, variable, value, problem, fix = BAD[name]
-    found = one(preflight_rules.check(inventory(**given_inventory)))
+    found = one(preflight_rules.run_inventory_checks(inventory(**given_inventory)))
     assert not found.warning
     assert found.variable == variable
     assert value in found.value
     assert problem in found.problem
     assert fix in found.fix
-    text = preflight_model.report([found], [], "in the inventory")
+    text = preflight_model.format_problems([found], [], "in the inventory")
     assert text.startswith("1 problem in the inventory; nothing was changed.\n\n1. ")
     assert found.problem in text and found.fix in text
 
@@ -464,8 +464,8 @@ def test_all_problems_are_shown_at_once_and_numbered() -> None:
         groups={**LAB, "zookeeper": ["spark82", "spark83"]},
         everyone={"spark_recovery_mode": "FILESYSTEM", "spark_master_prt": 7078, "zookeeper_heap": "big"},
     )
-    found = preflight_rules.check(bad)
-    text = preflight_model.report(found, bad.hosts, "in the inventory")
+    found = preflight_rules.run_inventory_checks(bad)
+    text = preflight_model.format_problems(found, bad.host_names, "in the inventory")
     assert text.startswith("4 problems")
     assert [f"{number}. " in text for number in (1, 2, 3, 4, 5)] == [True, True, True, True, False]
     assert "spark_master_prt: 7078  (all hosts)" in text
@@ -479,15 +479,17 @@ def test_all_problems_are_shown_at_once_and_numbered() -> None:
     ],
 )
 def test_warnings_do_not_fail_the_run(changes: dict[str, Any], variable: str) -> None:
-    found = one(preflight_rules.check(inventory(**changes)))
+    found = one(preflight_rules.run_inventory_checks(inventory(**changes)))
     assert found.warning
     assert found.variable == variable
 
 
 def test_secrets_are_never_shown() -> None:
-    assert preflight_model.show("ssh_trust_first_login_password", "hunter2") == "(not shown)"
-    assert preflight_model.show("spark_rest_filters", [{"secretKey": "hunter2"}]) == "(not shown)"
-    text = preflight_model.report(preflight_rules.check(inventory(everyone={"ssh_trust_first_login_pasword": "hunter2"})), [], "")
+    assert preflight_model.format_value("ssh_trust_first_login_password", "hunter2") == "(not shown)"
+    assert preflight_model.format_value("spark_rest_filters", [{"secretKey": "hunter2"}]) == "(not shown)"
+    text = preflight_model.format_problems(
+        preflight_rules.run_inventory_checks(inventory(everyone={"ssh_trust_first_login_pasword": "hunter2"})), [], ""
+    )
     assert "hunter2" not in text
     assert "ssh_trust_first_login_pasword" in text
 
@@ -502,15 +504,15 @@ def test_secrets_are_never_shown() -> None:
     ],
 )
 def test_an_abbreviated_variable_name_causes_a_warning(name: str, meant: str) -> None:
-    found = one(preflight_rules.check(inventory(everyone={name: "x"})))
+    found = one(preflight_rules.run_inventory_checks(inventory(everyone={name: "x"})))
     assert found.warning
     assert meant in found.fix
 
 
 def test_vault_values_are_never_shown() -> None:
-    found = one(preflight_rules.check(inventory(everyone={"spark_daemon_memory": "hunter2"})))
+    found = one(preflight_rules.run_inventory_checks(inventory(everyone={"spark_daemon_memory": "hunter2"})))
     assert "hunter2" in found.value
-    assert "hunter2" not in repr(preflight_model.masked(found, ["hunter2", "m"]))
+    assert "hunter2" not in repr(preflight_model.mask_secrets(found, ["hunter2", "m"]))
 
 
 @given(st.sampled_from(sorted(SPECS)), st.data())
@@ -526,7 +528,7 @@ def test_a_single_typo_is_recognized(name: str, data: st.DataObject) -> None:
             ]
         )
     )
-    assert preflight_model.meant_by(typo, SPECS) is not None
+    assert preflight_model.correct_typo(typo, SPECS) is not None
 
 
 PORTS = [
@@ -542,7 +544,7 @@ PORTS = [
 @given(st.lists(st.integers(min_value=9000, max_value=9008), min_size=len(PORTS), max_size=len(PORTS)))
 def test_ports_clash_exactly_when_two_are_equal(ports: list[int]) -> None:
     everything = {"zookeeper": ["h"], "spark_masters": ["h"], "spark_workers": ["h"]}
-    found = preflight_rules.check(inventory(groups=everything, everyone=dict(zip(PORTS, ports, strict=True))))
+    found = preflight_rules.run_inventory_checks(inventory(groups=everything, everyone=dict(zip(PORTS, ports, strict=True))))
     shared = {port for port in ports if ports.count(port) > 1}
     assert {int(problem.value) for problem in found} == shared
     for problem in found:
@@ -553,20 +555,20 @@ def test_ports_clash_exactly_when_two_are_equal(ports: list[int]) -> None:
 @given(st.lists(st.integers(min_value=1, max_value=4), min_size=3, max_size=3))
 def test_ids_clash_exactly_when_two_are_equal(ids: list[int]) -> None:
     hosts = {host: {"zookeeper_myid": number} for host, number in zip(LAB["zookeeper"], ids, strict=True)}
-    found = preflight_rules.check(inventory(hosts=hosts))
+    found = preflight_rules.run_inventory_checks(inventory(hosts=hosts))
     assert bool(found) == (len(set(ids)) < 3)
 
 
 @pytest.mark.parametrize("text", ["z:2181", "z1:2181,z2:2182,z3:2183/a/b", "[fe80::1]:2181", "10.0.0.1:2181/spark-ha"])
 def test_valid_connect_strings(text: str) -> None:
-    assert preflight_rules.parse_connect(text) is None
+    assert preflight_rules.find_connect_string_error(text) is None
 
 
 @pytest.mark.parametrize(
     "text", ["z", "z:", "z:0", "z:65536", "z:2181,", "z:2181/", "z:2181//a", "z:2181/a/", " z:2181", "z:2181,z:2181", "z 1:2181"]
 )
 def test_invalid_connect_strings(text: str) -> None:
-    assert preflight_rules.parse_connect(text)
+    assert preflight_rules.find_connect_string_error(text)
 
 
 def test_every_default_is_accepted() -> None:

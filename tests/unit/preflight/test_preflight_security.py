@@ -9,7 +9,7 @@ from inventories import LAB, inventory, one
 from secure_inventories import SECURE, problems
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import port_ranges, rules, security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, report
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, format_problems
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 
 HASH = "$2y$10$" + "a" * 53
@@ -19,7 +19,7 @@ SECRET = "0123456789abcdef" * 2
 def with_all_services(**variables: Any) -> list[Problem]:
     groups = {**LAB, "spark_history": ["spark84"], "spark_connect": ["spark84"]}
     storage = {"spark_history_dir": "/mnt/history", "spark_warehouse_dir": "/mnt/t", "spark_catalog_url": "none"}
-    return rules.check(inventory(groups, SECURE | storage | variables))
+    return rules.run_inventory_checks(inventory(groups, SECURE | storage | variables))
 
 
 def lines(*texts: str) -> dict[str, Any]:
@@ -84,7 +84,7 @@ def test_valid_inventories_have_no_problem(variables: dict[str, Any]) -> None:
 )
 def test_each_mistake_is_one_error_without_the_secret(variables: dict[str, Any], variable: str, text: str) -> None:
     problem = one(problems(**variables))
-    message = report([problem], [], "")
+    message = format_problems([problem], [], "")
     assert problem.variable.endswith(variable) and not problem.warning
     assert text in message and "hunter2" not in message and SECRET not in message
 
@@ -160,7 +160,7 @@ def test_an_error_stays_one_error_when_a_line_extends_the_variable() -> None:
 )
 def test_a_weak_password_or_secret_is_a_warning_without_the_value(variables: dict[str, Any], variable: str, value: str) -> None:
     problem = one(problems(**variables))
-    assert problem.warning and problem.variable == variable and value not in report([problem], [], "")
+    assert problem.warning and problem.variable == variable and value not in format_problems([problem], [], "")
 
 
 @pytest.mark.parametrize(
@@ -216,8 +216,8 @@ def test_gcm_needs_the_repair() -> None:
 @pytest.mark.parametrize(("configured", "measured", "fix"), [(0, 50, ""), (0, 64, "at least 128"), (51, 4, "at least 102"), (8, 64, "")])
 def test_the_range_must_fit_the_largest_worker(configured: int, measured: int, fix: str) -> None:
     lab = inventory(everyone=SECURE | {"spark_port_range": 100, "spark_worker_cores": configured})
-    needs = {host: {"port_ranges": port_ranges.request(lab, host)} for host in lab.hosts}
-    found = list(port_ranges.evaluate(needs, {host: {"cores": measured} for host in lab.hosts}))
+    needs = {host: {"port_ranges": port_ranges.build_port_ranges_request(lab, host)} for host in lab.host_names}
+    found = list(port_ranges.check_ranges_fit_largest_worker(needs, {host: {"cores": measured} for host in lab.host_names}))
     assert [(problem.hosts, fix in problem.fix) for problem in found] == ([(("spark83",), True)] if fix else [])
 
 
@@ -227,5 +227,9 @@ def test_the_range_must_fit_the_largest_worker(configured: int, measured: int, f
 )
 def test_the_masters_id_and_name_must_belong_together(name: str, number: int, fix: str) -> None:
     needs = {"m": {"security": {"account": {"name": name, "id": number}}}}
-    found = list(security.evaluate(needs, {"m": {"security": {"accounts": security_probe.accounts(name, number)}}}))
+    found = list(
+        security.check_master_account_ids(
+            needs, {"m": {"security": {"accounts": security_probe.find_accounts_by_name_or_id(name, number)}}}
+        )
+    )
     assert [fix in problem.fix for problem in found] == ([True, True] if fix else [])

@@ -15,7 +15,7 @@ SPARKD = {"spark_daemons": "sparkd"}
 
 
 def check(everyone: dict[str, Any], **more: Any) -> list[preflight_model.Problem]:
-    return preflight_settings.check(inventory(everyone={**SPARKD, **everyone}, **more))
+    return preflight_settings.check_daemon_settings(inventory(everyone={**SPARKD, **everyone}, **more))
 
 
 @pytest.mark.parametrize(
@@ -67,13 +67,13 @@ def test_a_typo_in_a_property_is_recognized() -> None:
 
 
 def test_sparkd_validation_does_not_apply_to_apache_daemons() -> None:
-    assert preflight_settings.check(inventory(everyone={"spark_defaults": {"spark.authenticate": True}})) == []
+    assert preflight_settings.check_daemon_settings(inventory(everyone={"spark_defaults": {"spark.authenticate": True}})) == []
 
 
 def test_only_sparkd_rejects_tls_to_zookeeper() -> None:
     wanted = {"spark_daemon_properties": {"zookeeper.client.secure": True}}
     assert "the connection would be unencrypted" in one(check(wanted)).problem
-    assert preflight_settings.check(inventory(everyone=wanted)) == []
+    assert preflight_settings.check_daemon_settings(inventory(everyone=wanted)) == []
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ def test_ineffective_security_settings_are_errors(variable: str, name: str, valu
     found = one(check({variable: {name: value}}))
     assert found.problem.startswith("This security setting would have no effect: ") and why in found.problem
     assert found.fix.startswith(f"remove the setting from {variable}") and found.fix.endswith("set spark_daemons: apache.")
-    assert preflight_settings.check(inventory(everyone={variable: {name: value}})) == []
+    assert preflight_settings.check_daemon_settings(inventory(everyone={variable: {name: value}})) == []
 
 
 @pytest.mark.parametrize(
@@ -201,7 +201,7 @@ def test_whitespace_is_removed_only_from_lists() -> None:
         "spark": {"a": {"b": True}},
         "spark.c": None,
     }
-    assert property_text.written(given) == {
+    assert property_text.flatten_properties(given) == {
         "spark.jars.packages": "a:b:1,c:d:2",
         "spark.master.ui.title": "Sales, north",
         "spark.a.b": "true",

@@ -16,24 +16,24 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 @pytest.mark.parametrize("group", ["databases", "workers", "masters", "zk"])
 def test_hosts_of_other_groups_are_ignored(group: str) -> None:
     foreign = {"other": {"spark_master_port": "none", "zookeeper_external": "nonsense", "spark_daemons": "sparkd"}}
-    assert preflight_rules.check(inventory({**LAB, group: ["other"]}, hosts=foreign)) == []
+    assert preflight_rules.run_inventory_checks(inventory({**LAB, group: ["other"]}, hosts=foreign)) == []
 
 
 @pytest.mark.parametrize(("group", "warning"), [("spark_worker", False), ("spark_slaves", False), ("zookeper", False), ("gateway", True)])
 def test_a_misspelled_group_is_reported(group: str, warning: bool) -> None:
-    (problem,) = preflight_rules.check(inventory({**LAB, group: ["other"]}))
+    (problem,) = preflight_rules.run_inventory_checks(inventory({**LAB, group: ["other"]}))
     assert (problem.variable, problem.warning) == (f"group {group}", warning)
 
 
 def test_the_plan_lists_shared_requirements_once() -> None:
     def planned(workers: int) -> dict[str, Any]:
         groups = {**LAB, "spark_workers": [f"w{number:03}" for number in range(workers)]}
-        return requirements.plan(inventory(groups, everyone={"names_manage_etc_hosts": False}))
+        return requirements.build_cluster_requirements(inventory(groups, everyone={"names_manage_etc_hosts": False}))
 
     small, large = planned(10), planned(100)
     assert large["profiles"] == small["profiles"]
     assert json.dumps(large).count("w099") == 2
-    arguments = requirements.probe_arguments(requirements.requirements_of(large, "w007"))
+    arguments = requirements.probe_arguments(requirements.host_requirements(large, "w007"))
     assert len(arguments["names"]) == 103
     assert arguments["ports"] == [8081]
 

@@ -15,7 +15,7 @@ def evaluations(shared: dict[str, Any]) -> int:
     calls: list[str] = []
     for number in range(4):
         own = {"inventory_hostname": f"h{number}", "group_names": ["spark_masters" if number == 1 else "spark_workers"]}
-        cache.get("x", {**shared, **own, **({"size": "8g"} if number == 3 else {})}, calls.append)
+        cache.get_or_evaluate("x", {**shared, **own, **({"size": "8g"} if number == 3 else {})}, calls.append)
     return len(calls)
 
 

@@ -7,28 +7,28 @@ from typing import Any
 import pytest
 from inventories import LAB, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import queues as preflight_queues
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
-from sparkd.config.loader import ConfigError, gather, load_master, master_settings
+from sparkd.config.loader import ConfigError, build_master_settings, load_master_settings, read_daemon_config
 from sparkd.core.values import Policy, Queue
 
 QUEUES = {"etl": {"guarantee": 62.5, "maximum": "80%"}, "default": {"order": "FAIR", "preemptible": "yes"}, "ad-hoc": None, 2024: {}}
 
 
 def problems(variables: dict[str, Any]) -> list[Any]:
-    return list(preflight_queues.check(inventory(LAB, variables)))
+    return list(preflight_queues.check_queues(inventory(LAB, variables)))
 
 
 def policy_of(options: str) -> Policy:
-    return load_master(["--host", "127.0.0.1"], {"SPARK_DAEMON_JAVA_OPTS": options}).policy
+    return load_master_settings(["--host", "127.0.0.1"], {"SPARK_DAEMON_JAVA_OPTS": options}).policy
 
 
 def test_the_master_reads_the_queues_of_the_inventory() -> None:
     assert not problems({"spark_queues": QUEUES, "spark_daemons": "sparkd"})
-    policy = policy_of(java_options(queue_options(QUEUES, 0, False, 5)))
+    policy = policy_of(format_java_options(queue_options(QUEUES, 0, False, 5)))
     assert policy.queues == (Queue("2024"), Queue("ad-hoc"), Queue("default", 37.5, 100, "fair", True), Queue("etl", 62.5, 80))
     assert (policy.preemption_grace_s, policy.deadlock_prevention, policy.reservation_delay_s) == (0, False, 5)
 
@@ -64,7 +64,7 @@ def test_queues_with_the_apache_daemons_cause_a_warning() -> None:
 
 @pytest.mark.parametrize("name", ["spark_preemption_grace_s", "spark_reservation_delay_s"])
 def test_a_negative_time_is_rejected(name: str) -> None:
-    assert one(preflight_rules.check(inventory(LAB, {name: -1}))).variable == name
+    assert one(preflight_rules.run_inventory_checks(inventory(LAB, {name: -1}))).variable == name
 
 
 def test_a_master_does_not_start_with_a_misspelled_setting() -> None:
@@ -79,13 +79,17 @@ def test_shares_that_look_like_fractions_cause_a_warning(guarantee: Any, maximum
     queues = {"a": {"guarantee": guarantee, "maximum": maximum}}
     found = problems({"spark_queues": queues, "spark_daemons": "sparkd"})
     assert [each.fix.split()[1] for each in found] == advice and all(each.warning for each in found)
-    master_settings(config := gather("master", ["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": java_options(queue_options(queues))}))
+    build_master_settings(
+        config := read_daemon_config("master", ["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": format_java_options(queue_options(queues))})
+    )
     assert sum("is read as" in note for note in config.notes) == len(advice)
 
 
 def test_the_settings_for_users_reach_the_master() -> None:
-    policy = policy_of(java_options(sparkd_options({"spark_max_queued_drivers_per_user": 9, "spark_users_take_turns": True}, "master")))
+    policy = policy_of(
+        format_java_options(sparkd_options({"spark_max_queued_drivers_per_user": 9, "spark_users_take_turns": True}, "master"))
+    )
     assert (policy.max_queued_per_user, policy.users_take_turns, policy.queues) == (9, True, (Queue("default", 100),))
     assert not sparkd_options({"spark_max_queued_drivers_per_user": 0, "spark_users_take_turns": False}, "master")
-    found = one(preflight_rules.check(inventory(LAB, {"spark_max_queued_drivers_per_user": -1, "spark_daemons": "sparkd"})))
+    found = one(preflight_rules.run_inventory_checks(inventory(LAB, {"spark_max_queued_drivers_per_user": -1, "spark_daemons": "sparkd"})))
     assert found.variable.startswith("spark_max_queued_drivers_per_user") and not found.warning

@@ -6,7 +6,7 @@ import os
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import releases
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.release_probe import running_release
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.release_probe import running_sparkd_release
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import commands
 
 MASTER = "spark-master.service"
@@ -16,7 +16,7 @@ GROUPS = {"spark_masters": ["a", "b"], "spark_workers": ["a", "c", "d"]}
 
 def problems(running):
     facts = {host: {"sparkd_releases": units} for host, units in running.items()}
-    return list(releases.check_running(facts, GROUPS, "0.8.0"))
+    return list(releases.check_running_daemon_releases(facts, GROUPS, "0.8.0"))
 
 
 @pytest.mark.parametrize("units", [{}, {MASTER: ""}, {MASTER: "0.7.0", WORKER: "0.8.0.dev0"}, {WORKER: "0.10.0"}])
@@ -29,7 +29,7 @@ def test_the_problem_names_the_old_daemons_and_both_ways():
     (problem,) = problems(running)
     assert sorted(problem.hosts) == ["a", "b", "c"] and not problem.warning
     assert "spark-worker 0.5.0 on c; spark-worker 0.6.0 on a; spark-master 0.6.0 on a and b." in problem.problem
-    advice, *stop_commands = commands.put(problem.fix, False, "-i hosts").splitlines()
+    advice, *stop_commands = commands.rewrite_ansible_commands(problem.fix, False, "-i hosts").splitlines()
     assert "first upgrade to spark-ha 0.7.0" in advice
     assert [command.strip() for command in stop_commands] == [
         "ansible -i hosts a,c -b -m raw -a 'systemctl stop spark-worker'",
@@ -53,12 +53,12 @@ def test_the_probe_finds_the_release_that_was_active_at_the_start(tmp_path, comm
     checksum = hashlib.sha256(f"archive of {release}\n".encode()).hexdigest()
     (tmp_path / "spark-worker").mkdir()
     (tmp_path / "spark-worker/started-with").write_text(f"{checksum}  {tmp_path}/current/.artifact.sha256\n")
-    assert running_release(WORKER, command_line, tmp_path) == release
+    assert running_sparkd_release(WORKER, command_line, tmp_path) == release
 
 
 def test_without_a_checksum_file_the_probe_assumes_the_active_release(tmp_path, command_line):
-    assert running_release(WORKER, command_line, tmp_path) == "0.7.0"
+    assert running_sparkd_release(WORKER, command_line, tmp_path) == "0.7.0"
 
 
 def test_an_apache_daemon_has_no_release(tmp_path):
-    assert running_release(WORKER, [b"java", b"org.apache.spark.deploy.worker.Worker"], tmp_path) == ""
+    assert running_sparkd_release(WORKER, [b"java", b"org.apache.spark.deploy.worker.Worker"], tmp_path) == ""

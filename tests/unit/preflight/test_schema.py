@@ -134,9 +134,12 @@ def test_a_serialized_dataclass_has_the_declared_keys(structure: Any, source: An
 
 
 def test_producers_in_other_packages_return_the_declared_keys(tmp_path: Path) -> None:
-    assert runtimes.request({}.get, {}).keys() == request.RuntimesRequest.__required_keys__
-    assert survey.parse("spark-ha|complete|1").keys() == facts.SystemSurvey.__required_keys__
-    assert mounts.location("/", mounts.mounted(tmp_path / "missing"), {}).keys() == facts.PathLocation.__required_keys__
+    assert runtimes.runtime_requirements({}.get, {}).keys() == request.RuntimesRequest.__required_keys__
+    assert survey.parse_survey("spark-ha|complete|1").keys() == facts.SystemSurvey.__required_keys__
+    assert (
+        mounts.find_path_file_system("/", mounts.mounted_file_systems(tmp_path / "missing"), {}).keys()
+        == facts.PathLocation.__required_keys__
+    )
     expiry = tmp_path / security_probe.EXPIRY_FILE.relative_to("/")
     expiry.parent.mkdir(parents=True)
     expiry.write_text('{"certificates": [{"path": "a.pem", "not_after": 2, "renew_after": 1}]}')
@@ -150,7 +153,7 @@ def test_the_module_accepts_and_documents_the_declared_arguments() -> None:
 
 def test_the_module_returns_every_fact_even_if_nothing_is_requested() -> None:
     defaults = {name: option["default"] for name, option in preflight_host.ARGUMENT_SPEC.items()}
-    assert preflight_host.measure(defaults).keys() == facts.HostFacts.__required_keys__
+    assert preflight_host.collect_host_measurements(defaults).keys() == facts.HostFacts.__required_keys__
 
 
 @pytest.mark.parametrize(
@@ -167,9 +170,9 @@ def test_the_module_returns_every_fact_even_if_nothing_is_requested() -> None:
 def test_the_accessors_recognize_an_absent_or_partial_result(result: dict[str, Any] | None) -> None:
     variables = dict.fromkeys(REGISTERED, result) if result else {}
     assert probe_results.host_facts(variables) is None
-    assert probe_results.verdict_result(variables) is None
+    assert probe_results.preflight_verdict_result(variables) is None
     with pytest.raises(AnsibleActionFail, match="has not been validated"):
-        probe_results.inventory_result(variables)
+        probe_results.inventory_validation_result(variables)
 
 
 def test_the_accessors_return_a_complete_result() -> None:
@@ -177,5 +180,5 @@ def test_the_accessors_return_a_complete_result() -> None:
     verdict = complete(results.VerdictResult, {})
     variables = {"__preflight_inventory": planned, "__preflight_verdict": verdict, "__preflight_host": {"facts": sample_facts()}}
     assert probe_results.inventory_result_with_facts(variables) is planned
-    assert probe_results.verdict_result(variables) is verdict
+    assert probe_results.preflight_verdict_result(variables) is verdict
     assert probe_results.host_facts(variables) == sample_facts()

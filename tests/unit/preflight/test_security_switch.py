@@ -11,8 +11,8 @@ import pytest
 from inventories import inventory, one
 from preflight_samples import complete, sample_facts
 
-from ansible_collections.spark_ha.standalone.plugins.filter.certificates import certificate_authorities
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.filter.certificates import select_certificate_authorities
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_rules, security_switch
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import MasterFacts
@@ -31,7 +31,7 @@ OPEN_FILES = {
 }
 SECURE_FILES = OPEN_FILES | {
     security_probe.WEB_CA: "",
-    "/etc/spark/spark-defaults.conf": spark_properties(
+    "/etc/spark/spark-defaults.conf": format_spark_properties(
         {"spark.authenticate.secret": SECRET, "spark.network.crypto.cipher": "AES/GCM/NoPadding"}
     ),
     "/etc/zookeeper/zoo.cfg": "secureClientPort=2181\nssl.keyStore.location=/etc/spark-ha/tls/zookeeper-server.pem\n",
@@ -47,7 +47,7 @@ UNFINISHED = {security_probe.MARKER: ""}
 def cluster(root: Path, variables: dict[str, Any], **files_by_host: dict[str, str]) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the requirements of the hosts m and w, and the measurements of the hosts whose files are given."""
     lab = inventory(GROUPS, variables)
-    needs = {host: {"security": security_switch.request(lab, host)} for host in lab.hosts}
+    needs = {host: {"security": security_switch.required_security_settings(lab, host)} for host in lab.host_names}
     for host, files in files_by_host.items():
         for name, content in files.items():
             path = root / host / name.lstrip("/")
@@ -55,7 +55,9 @@ def cluster(root: Path, variables: dict[str, Any], **files_by_host: dict[str, st
             path.write_text(content)
     facts = {}
     for host, files in files_by_host.items():
-        facts[host] = sample_facts(security=security_probe.probe(needs[host]["security"], root / host), layout={"has_spark": bool(files)})
+        facts[host] = sample_facts(
+            security=security_probe.probe_security_settings(needs[host]["security"], root / host), layout={"has_spark": bool(files)}
+        )
     return needs, facts
 
 
@@ -92,10 +94,10 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, boo
 def test_which_changes_stop_the_cluster_and_the_ensemble(tmp_path: Path, case: str) -> None:
     variables, files, expected = CASES[case]
     needs, facts = cluster(tmp_path, variables, **files)
-    switch = security_switch.find(needs, facts)
+    switch = security_switch.find_required_switch(needs, facts)
     assert (switch and (switch.variable, switch.stops_zookeeper)) == expected
-    assert security_switch.may_turn_users_on(switch, needs) == case.startswith("users on")
-    assert security_switch.turns_users_on(needs, facts) == (case in ("users on", "users on, resumed"))
+    assert security_switch.may_enable_separate_users(switch, needs) == case.startswith("users on")
+    assert security_switch.enables_separate_users(needs, facts) == (case in ("users on", "users on, resumed"))
     assert security_switch.turns_security_on(needs, facts) == case.startswith("on")
     assert "a-secret-with" not in repr((needs, facts, switch))
 
@@ -107,16 +109,16 @@ LEADER = {"status": "ALIVE", "apps": [{"id": "app-1", "name": "etl", "user": "an
 @pytest.mark.parametrize("accepted", [False, True])
 def test_running_work_is_named(tmp_path: Path, accepted: bool) -> None:
     needs, facts = cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER, w=OPEN_FILES)
-    assert security_switch.check(ON, needs, facts, Run()) == []
+    assert security_switch.check_switch_can_start(ON, needs, facts, Run()) == []
     facts["m"]["master"] = complete(MasterFacts, LEADER)
-    problem = one(security_switch.check(ON, needs, facts, Run(accepted=accepted)))
+    problem = one(security_switch.check_switch_can_start(ON, needs, facts, Run(accepted=accepted)))
     assert "app-1 (etl, user ann)" in problem.problem and "driver-7" in problem.problem and problem.warning is accepted
 
 
 def test_executors_are_named_while_there_is_no_leader(tmp_path: Path) -> None:
     needs, facts = cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER, w=OPEN_FILES)
     facts["w"]["spark_users"] = [{"application": "app-2", "version": "spark-4.3.0"}]
-    assert "app-2" in one(security_switch.check(ON, needs, facts, Run())).problem
+    assert "app-2" in one(security_switch.check_switch_can_start(ON, needs, facts, Run())).problem
 
 
 @pytest.mark.parametrize("master", [{}, {"status": "STANDBY"}])
@@ -124,16 +126,16 @@ def test_executors_are_named_while_there_is_no_leader(tmp_path: Path) -> None:
 def test_running_work_is_unknown_if_workers_run_without_a_leader(tmp_path: Path, master: dict[str, str], accepted: bool) -> None:
     needs, facts = cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER, w=OPEN_FILES)
     facts["m"]["master"], facts["w"]["daemons"] = complete(MasterFacts, master), {"spark-worker.service": "sparkd"}
-    problem = one(security_switch.check(ON, needs, facts, Run(accepted=accepted)))
+    problem = one(security_switch.check_switch_can_start(ON, needs, facts, Run(accepted=accepted)))
     assert "unknown" in problem.problem and "accept_application_loss" in problem.fix and problem.warning is accepted
-    assert security_switch.check(replace(ON, resumed=True), needs, facts, Run()) == []
+    assert security_switch.check_switch_can_start(replace(ON, resumed=True), needs, facts, Run()) == []
     facts["m"]["master"] = {"status": "ALIVE", "apps": [], "running_drivers": [], "owners": {}}
-    assert security_switch.check(ON, needs, facts, Run()) == []
+    assert security_switch.check_switch_can_start(ON, needs, facts, Run()) == []
 
 
 @pytest.mark.parametrize(("run", "text"), [(Run(["w"], accepted=True), "w is not in this run"), (Run(tagged=True), "tags")])
 def test_a_partial_run_is_rejected(tmp_path: Path, run: Run, text: str) -> None:
-    problem = one(security_switch.check(ON, *cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER), run))
+    problem = one(security_switch.check_switch_can_start(ON, *cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER), run))
     assert text in problem.problem and not problem.warning
 
 
@@ -154,7 +156,9 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
     place = {"/var/lib/spark/sparkd-place.json": json.dumps({"identity": identity})}
     needs, facts = cluster(tmp_path, SECURE | variables, m=OPEN_FILES | MASTER | place)
     facts["m"]["daemons"] = {"spark-master.service": running}
-    assert [text in problem.problem for problem in security_switch.check(ON, needs, facts, Run())] == ([True] if text else [])
+    assert [text in problem.problem for problem in security_switch.check_switch_can_start(ON, needs, facts, Run())] == (
+        [True] if text else []
+    )
 
 
 @pytest.mark.parametrize(
@@ -172,14 +176,14 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
     ],
 )
 def test_only_an_explicit_false_turns_a_protection_off(tmp_path, variables, files, expected):
-    problems = security_switch.forgotten(*cluster(tmp_path, variables, m=files | MASTER, w={}))
+    problems = security_switch.check_unset_security_variables(*cluster(tmp_path, variables, m=files | MASTER, w={}))
     assert [problem.variable for problem in problems if not problem.warning] == expected
 
 
 def test_turning_security_on_replaces_only_a_generated_zookeeper_ca() -> None:
     def select(stored: dict[str, str], zookeeper: str = "") -> Any:
         hosts = [{"item": "m", "stored": stored, "trusted": stored, "running": True}]
-        return certificate_authorities(hosts, {"web": "", "zookeeper": zookeeper}, ["m"], ["m"], [], "c", False, True)["authorities"]
+        return select_certificate_authorities(hosts, {"web": "", "zookeeper": zookeeper}, ["m"], ["m"], [], "c", False, True)["authorities"]
 
     old = select({})
     new = select(old)
@@ -190,7 +194,7 @@ def test_turning_security_on_replaces_only_a_generated_zookeeper_ca() -> None:
 def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
     def select(stored: dict[str, str], web: str = "", turns_on: bool = True) -> Any:
         hosts = [{"item": "m", "stored": stored, "trusted": stored, "running": True}]
-        return certificate_authorities(hosts, {"web": web, "zookeeper": ""}, ["m"], ["m"], [], "c", turns_on)["authorities"]
+        return select_certificate_authorities(hosts, {"web": web, "zookeeper": ""}, ["m"], ["m"], [], "c", turns_on)["authorities"]
 
     old = select({})
     new = select(old)
@@ -200,9 +204,9 @@ def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
 
 def test_turning_security_on_warns_about_a_supplied_zookeeper_ca_that_the_open_cluster_used(tmp_path: Path) -> None:
     needs, facts = cluster(tmp_path, SECURE | {"certificates_zookeeper_ca": "PEM"}, m=OPEN_FILES | MASTER)
-    assert security_switch.check(ON, needs, facts, Run()) == []
+    assert security_switch.check_switch_can_start(ON, needs, facts, Run()) == []
     facts["m"]["security"]["zookeeper_tls"] = True
-    problem = one(security_switch.check(ON, needs, facts, Run()))
+    problem = one(security_switch.check_switch_can_start(ON, needs, facts, Run()))
     assert problem.warning and problem.variable == "certificates_zookeeper_ca"
 
 
@@ -210,7 +214,7 @@ def test_turning_security_on_warns_about_a_supplied_zookeeper_ca_that_the_open_c
 def test_turning_users_on_warns_about_a_supplied_ca_and_about_drivers_without_an_owner(tmp_path: Path, variable: str, value: Any) -> None:
     needs, facts = cluster(tmp_path, USERS | {variable: value}, m=SECURE_FILES | MASTER)
     facts["m"]["master"] = {"status": "ALIVE", "apps": [], "running_drivers": [], "owners": {"driver-1": ""}}
-    problem = one(security_switch.check(ON, needs, facts, Run()))
+    problem = one(security_switch.check_switch_can_start(ON, needs, facts, Run()))
     assert problem.warning and problem.variable == variable
 
 
@@ -228,10 +232,10 @@ def test_different_secrets_are_detected(
     tmp_path: Path, variables: dict[str, Any], path: str, units: dict[str, str], content: str, differ: bool
 ) -> None:
     _, facts = cluster(tmp_path, variables, m=MASTER | {path: "old"}, w=units | {path: content})
-    assert host_rules.secrets_differ(facts) == differ
+    assert host_rules.has_mismatched_secrets(facts) == differ
 
 
 def test_a_worker_does_not_need_the_secrets_of_a_master(tmp_path: Path) -> None:
     files = {security_probe.WEB_CA: "certificate"}
     _, facts = cluster(tmp_path, SECURE, m=MASTER | files | {"/etc/spark-master/rest.key": "key"}, w=files)
-    assert not host_rules.secrets_differ(facts)
+    assert not host_rules.has_mismatched_secrets(facts)

@@ -8,9 +8,9 @@ import pytest
 from inventories import one
 from secure_inventories import problems
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
-from sparkd.config.loader import ConfigError, load_master
+from sparkd.config.loader import ConfigError, load_master_settings
 from sparkd.settings import OidcSettings
 
 VARIABLES = {
@@ -26,7 +26,7 @@ VARIABLES = {
 
 def test_variables_reach_the_master(tmp_path: Path) -> None:
     def load(properties: dict) -> OidcSettings | None:
-        return load_master(["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": java_options(properties)}).oidc
+        return load_master_settings(["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": format_java_options(properties)}).oidc
 
     assert problems(**VARIABLES) == [] and sparkd_options(VARIABLES, "worker") == {}
     (tmp_path / "users").touch(0o600)

@@ -8,7 +8,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.tags
 
 @pytest.mark.parametrize("tag", ZOOKEEPER_TAGS)
 def test_skipping_one_zookeeper_tag_is_rejected(tag):
-    problem = one(list(skipped_tag_problems(inventory(), inventory().hosts, ["all"], [tag, "other"])))
+    problem = one(list(skipped_tag_problems(inventory(), inventory().host_names, ["all"], [tag, "other"])))
     assert (problem.variable, problem.value, problem.warning) == ("--skip-tags", tag, False)
 
 
@@ -17,7 +17,7 @@ def test_skipping_one_zookeeper_tag_is_rejected(tag):
     [("all", ZOOKEEPER_TAGS), ("all", ZOOKEEPER_TAGS[1:]), ("all", ["notest"]), ("spark_configure", ["zookeeper_run"])],
 )
 def test_a_run_that_lacks_no_required_task_is_accepted(selected, skipped):
-    assert not list(skipped_tag_problems(inventory(), inventory().hosts, [selected], skipped))
+    assert not list(skipped_tag_problems(inventory(), inventory().host_names, [selected], skipped))
 
 
 def test_a_cluster_without_its_own_ensemble_may_skip_any_zookeeper_tag():

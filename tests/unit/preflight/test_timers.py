@@ -32,17 +32,17 @@ def test_only_sparkd_masters_with_a_store_get_the_backup_timer(group, daemons, m
 
 
 def test_a_backup_timer_without_effect_causes_a_warning():
-    problem = one(rules.check(inventory(everyone={"spark_backup_timer": True, "spark_daemons": "apache"})))
+    problem = one(rules.run_inventory_checks(inventory(everyone={"spark_backup_timer": True, "spark_daemons": "apache"})))
     assert (problem.variable, problem.warning) == ("spark_backup_timer", True)
 
 
 def test_the_timer_of_a_stopped_master_is_only_enabled():
-    state = timers.parse("spark-master.service ActiveState=inactive\r\n")
+    state = timers.parse_state("spark-master.service ActiveState=inactive\r\n")
     assert timers.start_commands(state, [service_definitions.BACKUP_TIMER]) == [["enable", "spark-backup.timer"]]
 
 
 def test_a_backup_that_is_being_retried_is_not_a_change():
-    state = timers.parse(
+    state = timers.parse_state(
         "spark-master.service ActiveState=active\r\n"
         "spark-backup.timer ActiveState=active UnitFileState=enabled\r\n"
         "spark-backup.service ActiveState=activating UnitFileState=static\r\n"
@@ -52,7 +52,7 @@ def test_a_backup_that_is_being_retried_is_not_a_change():
 
 @pytest.mark.parametrize("url", [URL, f"{URL}\n", "", None])
 def test_a_valid_or_empty_url_is_accepted(url):
-    assert rules.check(inventory(everyone=SPARKD | {VARIABLE: url, "spark_backup_timer": True})) == []
+    assert rules.run_inventory_checks(inventory(everyone=SPARKD | {VARIABLE: url, "spark_backup_timer": True})) == []
 
 
 @pytest.mark.parametrize(
@@ -73,23 +73,25 @@ def test_a_valid_or_empty_url_is_accepted(url):
     ],
 )
 def test_an_unusable_url_is_rejected_without_being_shown(variables, expected):
-    problems = rules.check(inventory(everyone=SPARKD | variables))
+    problems = rules.run_inventory_checks(inventory(everyone=SPARKD | variables))
     assert expected in str([problem for problem in problems if not problem.warning])
     assert "hidden" not in str(problems)
 
 
 def test_a_url_that_no_master_has_is_rejected():
-    assert "Only masters" in one(rules.check(inventory(everyone=SPARKD, hosts={"spark84": {VARIABLE: URL}}))).problem
+    assert "Only masters" in one(rules.run_inventory_checks(inventory(everyone=SPARKD, hosts={"spark84": {VARIABLE: URL}}))).problem
 
 
 def test_a_digest_shows_only_whether_a_master_has_a_url():
-    without, first, second = (host_settings.digests(inventory(everyone={VARIABLE: url}), "1") for url in ("", URL, f"{URL}2"))
+    without, first, second = (
+        host_settings.settings_digests_by_host(inventory(everyone={VARIABLE: url}), "1") for url in ("", URL, f"{URL}2")
+    )
     assert first == second
     assert [host for host in first if first[host] != without[host]] == ["spark82", "spark83"]
 
 
 def test_a_digest_shows_only_the_names_of_the_schedules():
     values = ({"nightly": URL}, {"nightly": f"{URL}2"}, {"hourly": URL})
-    assert rules.check(inventory(everyone=SPARKD | {SCHEDULES: values[0]})) == []
-    first, second, other = (host_settings.digests(inventory(everyone={SCHEDULES: value}), "1") for value in values)
+    assert rules.run_inventory_checks(inventory(everyone=SPARKD | {SCHEDULES: values[0]})) == []
+    first, second, other = (host_settings.settings_digests_by_host(inventory(everyone={SCHEDULES: value}), "1") for value in values)
     assert first == second != other

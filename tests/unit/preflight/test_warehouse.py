@@ -21,16 +21,16 @@ def test_the_property(value: str, expected: str | None) -> None:
 
 
 def test_preflight_warns_if_a_connect_server_has_executors_on_other_hosts() -> None:
-    found = one(rules.check(inventory(WITH)))
+    found = one(rules.run_inventory_checks(inventory(WITH)))
     assert (found.hosts, found.variable, found.warning) == (("edge",), "spark_warehouse_dir", True)
-    assert not list(warehouse.check(inventory({**WITH, "spark_workers": ["edge"]})))
+    assert not list(warehouse.check_warehouse_settings(inventory({**WITH, "spark_workers": ["edge"]})))
 
 
 @pytest.mark.parametrize("daemons", ["sparkd", "apache"])
 @pytest.mark.parametrize("location", ["/mnt/t", "hdfs://host/t", "s3a://b/t"])
 def test_preflight_accepts_a_shared_catalogs_warehouse_without_a_warning(daemons: str, location: str) -> None:
     given = {"spark_daemons": daemons, "spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
-    assert list(warehouse.check(inventory(LAB, given))) == []
+    assert list(warehouse.check_warehouse_settings(inventory(LAB, given))) == []
 
 
 @pytest.mark.parametrize(
@@ -43,20 +43,20 @@ def test_preflight_accepts_a_shared_catalogs_warehouse_without_a_warning(daemons
     ],
 )
 def test_preflight_accepts_a_configured_warehouse(given: dict[str, Any]) -> None:
-    assert not rules.check(inventory(WITH, given | {"spark_catalog_url": "none"}))
+    assert not rules.run_inventory_checks(inventory(WITH, given | {"spark_catalog_url": "none"}))
 
 
 @pytest.mark.parametrize("value", ["tables", "/", "/mnt/my tables", "file:///mnt/tables", 5])
 def test_preflight_rejects_an_invalid_location(value: object) -> None:
-    found = one(list(warehouse.check(inventory(WITH, {"spark_warehouse_dir": value}))))
+    found = one(list(warehouse.check_warehouse_settings(inventory(WITH, {"spark_warehouse_dir": value}))))
     assert (found.variable, found.warning) == ("spark_warehouse_dir", False)
 
 
 def test_preflight_rejects_a_second_location() -> None:
     given = {"spark_warehouse_dir": "/mnt/t", "spark_defaults": OWN, "spark_catalog_url": "none"}
-    assert one(rules.check(inventory(LAB, given))).variable == "spark_defaults"
+    assert one(rules.run_inventory_checks(inventory(LAB, given))).variable == "spark_defaults"
 
 
 def test_the_sandbox_allows_the_warehouse_but_does_not_wait_for_its_mount() -> None:
-    sandbox = unit_paths.sandbox({"spark_warehouse_dir": "/usr/local/tables"}, "worker")
+    sandbox = unit_paths.unit_sandbox_settings({"spark_warehouse_dir": "/usr/local/tables"}, "worker")
     assert (sandbox["writable"], sandbox["mounts"]) == (["/usr/local/tables"], [])

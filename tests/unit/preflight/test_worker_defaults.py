@@ -10,7 +10,7 @@ ZONE = {"spark.sql.session.timeZone": "Asia/Tokyo"}
 
 def problems(master, worker):
     hosts = {"m": {"spark_defaults": master}, "w": {"spark_defaults": worker}}
-    return list(inheritance.check(inventory({"spark_masters": ["m"], "spark_workers": ["w"]}, {}, hosts)))
+    return list(inheritance.check_inherited_defaults(inventory({"spark_masters": ["m"], "spark_workers": ["w"]}, {}, hosts)))
 
 
 def test_a_default_that_reaches_no_job_is_a_warning():

@@ -109,7 +109,7 @@ def test_session_ids_from_a_server_with_a_high_myid_are_negative() -> None:
 
 @given(st.integers(-(1 << 63), (1 << 63) - 1))
 def test_signed64_undoes_javas_hexadecimal(number: int) -> None:
-    assert fourletter.signed64(int(f"{number & 0xFFFFFFFFFFFFFFFF:x}", 16)) == number
+    assert fourletter.to_signed_int64(int(f"{number & 0xFFFFFFFFFFFFFFFF:x}", 16)) == number
 
 
 @given(st.text())
@@ -123,26 +123,26 @@ def test_parsers_raise_only_bad_answer_on_arbitrary_text(text: str) -> None:
 
 def test_the_complete_response_is_read() -> None:
     with answering(responder(recorded("leader.mntr").encode())) as port:
-        assert fourletter.mntr("127.0.0.1", port).synced_followers == 2
+        assert fourletter.query_mntr("127.0.0.1", port).synced_followers == 2
     with answering(responder(b"imok")) as port:
-        assert fourletter.ruok("127.0.0.1", port)
+        assert fourletter.query_ruok("127.0.0.1", port)
 
 
 def test_a_server_without_quorum() -> None:
     with answering(responder(recorded("lost.srvr").encode())) as port, pytest.raises(fourletter.NotServing, match="quorum"):
-        fourletter.srvr("127.0.0.1", port)
+        fourletter.query_srvr("127.0.0.1", port)
 
 
 def test_a_command_that_is_not_whitelisted() -> None:
     with answering(responder(recorded("refused.conf").encode())) as port, pytest.raises(fourletter.NotAllowed, match="whitelist"):
-        fourletter.ask("127.0.0.1", port, "conf")
+        fourletter.send_command("127.0.0.1", port, "conf")
 
 
 def test_a_response_from_another_program_is_rejected() -> None:
     with answering(responder(b"HTTP/1.1 400 Bad Request\r\n\r\n")) as port, pytest.raises(fourletter.BadAnswer):
-        fourletter.srvr("127.0.0.1", port)
+        fourletter.query_srvr("127.0.0.1", port)
     with answering(responder(b"\xff\xfe")) as port, pytest.raises(fourletter.BadAnswer, match="not text"):
-        fourletter.srvr("127.0.0.1", port)
+        fourletter.query_srvr("127.0.0.1", port)
 
 
 def test_an_endless_response_hits_the_size_limit() -> None:
@@ -154,7 +154,7 @@ def test_an_endless_response_hits_the_size_limit() -> None:
             return
 
     with answering(endless) as port, pytest.raises(fourletter.BadAnswer, match="longer than"):
-        fourletter.ask("127.0.0.1", port, "mntr", limit_bytes=200_000)
+        fourletter.send_command("127.0.0.1", port, "mntr", limit_bytes=200_000)
 
 
 @pytest.mark.timeout(DEADLINE_S)
@@ -168,15 +168,15 @@ def test_a_slow_response_hits_the_time_limit() -> None:
             return
 
     with answering(drip) as port, pytest.raises(fourletter.Silent):
-        fourletter.ask("127.0.0.1", port, "srvr", timeout_s=0.3)
+        fourletter.send_command("127.0.0.1", port, "srvr", timeout_s=0.3)
 
 
 def test_a_closed_port_is_unreachable() -> None:
     (port,) = free_ports(1)
     with pytest.raises(fourletter.Unreachable, match=f"127.0.0.1:{port}, command srvr"):
-        fourletter.srvr("127.0.0.1", port)
+        fourletter.query_srvr("127.0.0.1", port)
 
 
 def test_an_invalid_command_is_rejected() -> None:
     with pytest.raises(ValueError, match="four-letter"):
-        fourletter.ask("127.0.0.1", 1, "srvr\n")
+        fourletter.send_command("127.0.0.1", 1, "srvr\n")

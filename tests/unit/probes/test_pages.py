@@ -50,7 +50,7 @@ MASTER: dict[str, Any] = {
 
 
 def test_master() -> None:
-    page = pages.parse_master(json.dumps(MASTER).encode())
+    page = pages.parse_master_status(json.dumps(MASTER).encode())
     assert page.status == "ALIVE"
     assert page.alive_workers[0].cores_used == 1
     assert page.active_drivers == (pages.DriverEntry("driver-1", "SUBMITTED", "X", "None"),)
@@ -72,20 +72,20 @@ def test_master() -> None:
 )
 def test_a_master_response_with_an_invalid_field_is_rejected(change: dict[str, Any], reason: str) -> None:
     with pytest.raises(pages.PageError, match=reason):
-        pages.parse_master(json.dumps(MASTER | change).encode())
+        pages.parse_master_status(json.dumps(MASTER | change).encode())
 
 
 @pytest.mark.parametrize("raw", [b"", b"<html>", b"[]", b"3", b"\xff\xfe", b"[" * 100_000])
 def test_a_malformed_response_is_rejected(raw: bytes) -> None:
     with pytest.raises(pages.PageError):
-        pages.parse_master(raw)
+        pages.parse_master_status(raw)
     with pytest.raises(pages.PageError):
-        pages.parse_worker(raw)
+        pages.parse_worker_status(raw)
 
 
 def test_worker() -> None:
     raw = b'{"id":"worker-1","masterurl":"spark://h1:7077","cores":2,"coresused":0,"memory":9,"memoryused":0,"executors":[{}],"finishedexecutors":[]}'
-    assert pages.parse_worker(raw) == pages.WorkerPage("worker-1", "spark://h1:7077", 2, 0, 9, 0, 1, 0)
+    assert pages.parse_worker_status(raw) == pages.WorkerPage("worker-1", "spark://h1:7077", 2, 0, 9, 0, 1, 0)
 
 
 @pytest.mark.parametrize("endpoint", ["h1", ":80", "h1:", "h1:x", "h1:0", "h1:70000", "h1:²"])
@@ -135,7 +135,7 @@ def ok(page: dict[str, Any]) -> bytes:
 
 def test_the_summary_is_requested_and_its_driver_count_is_used(monkeypatch: pytest.MonkeyPatch) -> None:
     responses = {"/json/?summary=true": json.dumps(MASTER | {"activedriverscount": 100_000}).encode()}
-    monkeypatch.setattr(pages, "fetch", lambda _, path="/json/", **__: responses[path])
+    monkeypatch.setattr(pages, "fetch_body", lambda _, path="/json/", **__: responses[path])
     page = pages.read_master("h1:8080")
     assert (len(page.active_drivers), page.active_driver_count) == (1, 100_000)
 
@@ -161,7 +161,7 @@ def test_a_master_without_a_summary_is_read_beyond_16_mib() -> None:
 )
 def test_fetch_rejects_bad_responses(reply: bytes, reason: str) -> None:
     with answers(reply) as endpoint, pytest.raises(pages.PageError, match=reason):
-        pages.parse_master(pages.fetch(endpoint, limit=1000))
+        pages.parse_master_status(pages.fetch_body(endpoint, limit=1000))
 
 
 @pytest.mark.parametrize(
@@ -170,10 +170,10 @@ def test_fetch_rejects_bad_responses(reply: bytes, reason: str) -> None:
 @pytest.mark.timeout(DEADLINE_S)
 def test_a_slow_response_hits_the_time_limit(reply: bytes) -> None:
     with answers(reply, drip_s=0.05) as endpoint, pytest.raises(pages.PageError, match="longer than"):
-        pages.fetch(endpoint, timeout_s=1.2)
+        pages.fetch_body(endpoint, timeout_s=1.2)
 
 
 @pytest.mark.timeout(DEADLINE_S)
 def test_an_unresponsive_server_hits_the_time_limit() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server, pytest.raises(pages.PageTimeoutError):
-        pages.fetch(f"127.0.0.1:{server.getsockname()[1]}", timeout_s=0.3)
+        pages.fetch_body(f"127.0.0.1:{server.getsockname()[1]}", timeout_s=0.3)

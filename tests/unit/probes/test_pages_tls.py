@@ -30,7 +30,7 @@ def test_a_master_gets_the_token(ca: Authority) -> None:
 
 def test_a_worker_gets_the_client_certificate_but_no_token(ca: Authority) -> None:
     with serve(b'{"id": "worker-1"}', mutual_context(ca)) as worker:
-        assert pages.read_worker(worker.endpoint, 30).id == "worker-1"
+        assert pages.fetch_worker_status(worker.endpoint, 30).id == "worker-1"
     assert worker.authorizations == [None]
 
 
@@ -74,4 +74,4 @@ def test_the_error_for_a_bad_token_names_the_fix_but_not_the_token(ca: Authority
 @pytest.mark.usefixtures("ca")
 def test_an_unanswered_handshake_is_a_timeout() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server, pytest.raises(pages.PageTimeoutError):
-        pages.fetch(f"127.0.0.1:{server.getsockname()[1]}", timeout_s=0.2)
+        pages.fetch_body(f"127.0.0.1:{server.getsockname()[1]}", timeout_s=0.2)

@@ -39,7 +39,7 @@ def report_of(name: str, verdict: str) -> dict[str, Any]:
     check = {"name": "jobs_failed", "text": "jobs failed", "value": 0, "bound": 0, "unit": "", "ok": True, "why": ""}
     if verdict != "passed":
         check |= {"value": 2, "ok": False, "why": "2 of 9 failed"}
-    built: dict[str, Any] = report.build({"drill": name}, report.About("lab", "sparkd"), {"checks": [check]})
+    built: dict[str, Any] = report.build_report({"drill": name}, report.About("lab", "sparkd"), {"checks": [check]})
     return built
 
 

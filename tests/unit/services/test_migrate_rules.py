@@ -7,8 +7,15 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parse_history
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migrate_rules import Gap, Work, gap, refusal, summary, work
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parse_poll_history
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migrate_rules import (
+    Gap,
+    Work,
+    find_work_at_risk,
+    format_migration_summary,
+    measure_leaderless_time,
+    migration_blocked_error,
+)
 
 
 def leader(**more: Any) -> dict[str, Any]:
@@ -21,7 +28,7 @@ DRIVER = {"id": "driver-1", "state": "SUBMITTED"}
 
 
 def test_an_idle_leader_allows_the_migration() -> None:
-    assert work([leader(), STANDBY]).none
+    assert find_work_at_risk([leader(), STANDBY]).has_no_work
 
 
 @pytest.mark.parametrize(
@@ -35,33 +42,33 @@ def test_an_idle_leader_allows_the_migration() -> None:
     ],
 )
 def test_the_error_lists_running_work_and_the_options(listed: dict[str, Any], words: list[str]) -> None:
-    found = work([STANDBY, leader(**listed)])
-    assert not found.none
-    text = refusal(found, "sparkd")
+    found = find_work_at_risk([STANDBY, leader(**listed)])
+    assert not found.has_no_work
+    text = migration_blocked_error(found, "sparkd")
     assert [word for word in words if word not in text] == []
     assert ("accept_driver_loss" in text) == ("drivers" in listed), "only the relevant option is suggested"
 
 
 def test_without_a_leader_the_running_work_is_unknown() -> None:
-    found = work([STANDBY, {"endpoint": "h1:8080", "error": "refused"}])
-    assert not found.none
-    assert "h2:8080: STANDBY; h1:8080: refused" in refusal(found, "apache")
-    assert not work([STANDBY], accept_applications=True).none
-    assert work([STANDBY], accept_applications=True, accept_drivers=True).none
+    found = find_work_at_risk([STANDBY, {"endpoint": "h1:8080", "error": "refused"}])
+    assert not found.has_no_work
+    assert "h2:8080: STANDBY; h1:8080: refused" in migration_blocked_error(found, "apache")
+    assert not find_work_at_risk([STANDBY], accept_applications=True).has_no_work
+    assert find_work_at_risk([STANDBY], accept_applications=True, accept_drivers=True).has_no_work
 
 
 def test_schedules_block_the_migration_unless_their_loss_is_accepted() -> None:
     answers = [leader(schedules=["hourly", "nightly"])]
-    assert not work(answers, accept_applications=True).none
-    assert "hourly, nightly" in refusal(work(answers), "sparkd")
-    assert work(answers, accept_drivers=True).none
+    assert not find_work_at_risk(answers, accept_applications=True).has_no_work
+    assert "hourly, nightly" in migration_blocked_error(find_work_at_risk(answers), "sparkd")
+    assert find_work_at_risk(answers, accept_drivers=True).has_no_work
 
 
 def test_accepted_losses_do_not_block_the_migration() -> None:
     both = [leader(apps=[APP], drivers=[DRIVER])]
-    assert work(both, accept_applications=True).drivers and not work(both, accept_applications=True).applications
-    assert work(both, accept_drivers=True).applications and not work(both, accept_drivers=True).drivers
-    assert work(both, accept_applications=True, accept_drivers=True) == Work()
+    assert find_work_at_risk(both, accept_applications=True).drivers and not find_work_at_risk(both, accept_applications=True).applications
+    assert find_work_at_risk(both, accept_drivers=True).applications and not find_work_at_risk(both, accept_drivers=True).drivers
+    assert find_work_at_risk(both, accept_applications=True, accept_drivers=True) == Work()
 
 
 def observed(*spans: tuple[float, float, int]) -> list[str]:
@@ -76,17 +83,19 @@ def observed(*spans: tuple[float, float, int]) -> list[str]:
 
 
 def test_the_gap_is_the_longest_time_without_a_leader() -> None:
-    found = gap(parse_history(observed((0, 10, 2), (24, 30, 0), (30, 60, 2)), ["h1"]), 2)
+    found = measure_leaderless_time(parse_poll_history(observed((0, 10, 2), (24, 30, 0), (30, 60, 2)), ["h1"]), 2)
     assert found.seconds == pytest.approx(14.06, abs=0.01)
     assert found.workers_back_s == pytest.approx(20.06, abs=0.01)
-    assert gap(parse_history(observed((0, 10, 2), (24, 60, 1)), ["h1"]), 2).workers_back_s is None
-    assert gap(parse_history(observed(), ["h1"]), 2) == Gap(None, None)
-    assert gap(parse_history(observed((20, 60, 2)), ["h1"]), 2) == Gap(None, None), "the leader was gone before the observation began"
+    assert measure_leaderless_time(parse_poll_history(observed((0, 10, 2), (24, 60, 1)), ["h1"]), 2).workers_back_s is None
+    assert measure_leaderless_time(parse_poll_history(observed(), ["h1"]), 2) == Gap(None, None)
+    assert measure_leaderless_time(parse_poll_history(observed((20, 60, 2)), ["h1"]), 2) == Gap(None, None), (
+        "the leader was gone before the observation began"
+    )
 
 
 def test_the_summary_names_the_remaining_manual_step() -> None:
-    line = summary("lab", "apache", "sparkd", Gap(14.06, 20.1), 2)
+    line = format_migration_summary("lab", "apache", "sparkd", Gap(14.06, 20.1), 2)
     assert line.startswith("MIGRATED: lab runs Apache's daemons; 14.1 s without an ALIVE master, all 2 workers back after 20.1 s")
     assert "set spark_daemons: apache in the inventory" in line
-    assert "inventory" not in summary("lab", "sparkd", "sparkd", Gap(1.0, None), 2)
-    assert "was not measured" in summary("lab", "sparkd", "sparkd", Gap(None, None), 2)
+    assert "inventory" not in format_migration_summary("lab", "sparkd", "sparkd", Gap(1.0, None), 2)
+    assert "was not measured" in format_migration_summary("lab", "sparkd", "sparkd", Gap(None, None), 2)

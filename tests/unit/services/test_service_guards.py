@@ -27,8 +27,8 @@ def members(monkeypatch):
             raise pages.PageError("down")
         return pages.Response(endpoint, page.get(path, 200), json.dumps({"url": "", **page}).encode(), False)
 
-    monkeypatch.setattr(fourletter, "srvr", srvr)
-    monkeypatch.setattr(pages, "get", get)
+    monkeypatch.setattr(fourletter, "query_srvr", srvr)
+    monkeypatch.setattr(pages, "get_with_host_credentials", get)
     return responses
 
 
@@ -79,4 +79,4 @@ def test_a_busy_apache_worker_stops_only_with_consent_to_its_loss(members, execu
 )
 def test_a_restarted_worker_is_healthy_only_when_the_leader_lists_it(members, status, listed, state, healthy):
     members.update(a={"id": "w"}, c={"status": status, "workers": [{"id": listed, "host": "a", "state": state}]})
-    assert Service(options("worker"), []).health(None).healthy == healthy
+    assert Service(options("worker"), []).query_health(None).healthy == healthy

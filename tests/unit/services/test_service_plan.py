@@ -41,7 +41,7 @@ def members(text: str) -> list[Member]:
 
 def steps(service: str, operation: str, hosts: str, **request: Any) -> list[Step]:
     found = members(hosts)
-    return plan.plan(Request(service, operation, **{"size": sum(member.wanted for member in found), **request}), found)
+    return plan.plan_steps(Request(service, operation, **{"size": sum(member.wanted for member in found), **request}), found)
 
 
 def summary(planned: list[Step]) -> str:
@@ -148,13 +148,13 @@ def test_a_failed_batch_ends_the_run_but_a_plain_worker_that_was_already_down_do
 
 @pytest.mark.parametrize(("value", "total", "size"), [("10%", 200, 20), ("10%", 19, 1), ("10%", 0, 1), ("2.5%", 200, 5), (7, 3, 7)])
 def test_batch_size(value: object, total: int, size: int) -> None:
-    assert plan.batch_size(value, total) == size
+    assert plan.parse_batch_size(value, total) == size
 
 
 @pytest.mark.parametrize("value", [0, "-1", "0%", "101%", "many", "", 1.5, True])
 def test_an_invalid_batch_size_is_rejected(value: object) -> None:
     with pytest.raises(PlanError, match="service_batch_size is"):
-        plan.batch_size(value, 10)
+        plan.parse_batch_size(value, 10)
 
 
 @pytest.mark.parametrize("service", plan.SERVICES)
@@ -186,7 +186,7 @@ def test_a_handover_needs_a_leader_and_a_standby() -> None:
 )
 def test_driver_loss_is_found_before_the_first_step(hosts: str, fields: dict[str, Any], rejected: list[str]) -> None:
     request, found = Request("master", "converge", **fields), members(hosts)
-    assert [member.host for member, _ in plan.driver_losses(request, found, plan.plan(request, found))] == rejected
+    assert [member.host for member, _ in plan.driver_loss_errors(request, found, plan.plan_steps(request, found))] == rejected
 
 
 def test_unhealthy_hosts_reboot_first_and_the_leading_master_last() -> None:
@@ -208,7 +208,7 @@ def test_unhealthy_hosts_reboot_first_and_the_leading_master_last() -> None:
     ],
 )
 def test_a_zookeeper_server_stops_only_if_a_majority_remains(peers: list[str], expected: str) -> None:
-    reason = safety.zookeeper_outage("h", {str(number): state for number, state in enumerate(peers)})
+    reason = safety.describe_quorum_loss_risk("h", {str(number): state for number, state in enumerate(peers)})
     assert (expected in reason and "service_accept_outage=true" in reason) if expected else reason == ""
 
 
@@ -226,14 +226,14 @@ def test_a_zookeeper_server_stops_only_if_a_majority_remains(peers: list[str], e
     ],
 )
 def test_a_master_stops_only_if_another_can_lead(status: str, peers: list[str], quorum: bool, expected: str) -> None:
-    reason = safety.master_outage("h", status, {str(number): state for number, state in enumerate(peers)}, quorum)
+    reason = safety.describe_master_outage_risk("h", status, {str(number): state for number, state in enumerate(peers)}, quorum)
     assert (expected in reason and "service_accept_outage=true" in reason) if expected else reason == ""
 
 
 def test_an_apache_worker_stops_only_if_its_losses_are_accepted() -> None:
-    assert safety.worker_loss("h", 0, [], False, False) == safety.worker_loss("h", 2, ["d"], True, True) == ""
-    assert "2 executor(s) and 1 driver(s) (d)" in safety.worker_loss("h", 2, ["d"], False, False)
-    assert safety.worker_loss("h", 2, ["d"], True, False).endswith("add -e accept_driver_loss=true.")
+    assert safety.describe_work_lost_by_stop("h", 0, [], False, False) == safety.describe_work_lost_by_stop("h", 2, ["d"], True, True) == ""
+    assert "2 executor(s) and 1 driver(s) (d)" in safety.describe_work_lost_by_stop("h", 2, ["d"], False, False)
+    assert safety.describe_work_lost_by_stop("h", 2, ["d"], True, False).endswith("add -e accept_driver_loss=true.")
 
 
 @pytest.mark.parametrize(
@@ -256,10 +256,13 @@ def test_hosts_that_left_a_group_or_run_other_daemons_join_temporary_groups() ->
 
     groups = {"spark_masters": ["m"], "spark_workers": ["w"]}
     survey = {"m": units(probes.MASTER, probes.WORKER), "w": units(probes.WORKER)}
-    assert probes.extra_groups(survey, groups, "sparkd") == {"m": ["former_spark_workers"]}
+    assert probes.temporary_groups_by_host(survey, groups, "sparkd") == {"m": ["former_spark_workers"]}
     survey["w"] = units(probes.WORKER, daemons="apache")
-    assert probes.extra_groups(survey, groups, "sparkd") == {"m": ["former_spark_workers", "switching_daemons"], "w": ["switching_daemons"]}
-    assert probes.daemon_switch(survey, "sparkd") == {"needed": True, "guarded": False, "other": "apache"}
+    assert probes.temporary_groups_by_host(survey, groups, "sparkd") == {
+        "m": ["former_spark_workers", "switching_daemons"],
+        "w": ["switching_daemons"],
+    }
+    assert probes.detect_daemon_switch(survey, "sparkd") == {"needed": True, "guarded": False, "other": "apache"}
 
 
 @pytest.mark.parametrize(

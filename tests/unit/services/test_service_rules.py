@@ -7,14 +7,14 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
     Unit,
     Wish,
-    daemon_kind,
-    decide,
-    forecast_reason,
-    loses_drivers,
-    moved_reason,
-    parse_show,
-    parse_stamp,
-    stale_reason,
+    describe_address_change,
+    describe_pending_file_changes,
+    describe_stale_config,
+    detect_daemon_implementation,
+    parse_checksum_file,
+    parse_systemctl_show,
+    plan_unit_action,
+    would_stop_lose_drivers,
 )
 
 UP = Unit("loaded", "active", "running", "enabled", main_pid=7)
@@ -46,41 +46,43 @@ WAITS = Unit("loaded", "activating", "auto-restart", "enabled", restarts=3)
     ],
 )
 def test_decide(unit: Unit, stale: str, wish: Wish, action: str, enable: bool | None, reason: str) -> None:
-    plan = decide(unit, stale, wish)
+    plan = plan_unit_action(unit, stale, wish)
     assert (plan.action, plan.enable, plan.reason) == (action, enable, reason)
-    assert plan.changes == (action != "none" or enable is not None)
+    assert plan.has_changes == (action != "none" or enable is not None)
 
 
 def test_a_reload_alone_is_no_change() -> None:
-    plan = decide(Unit("loaded", "inactive", "dead", "enabled", need_reload=True), "", Wish("stopped"))
+    plan = plan_unit_action(Unit("loaded", "inactive", "dead", "enabled", need_reload=True), "", Wish("stopped"))
     assert plan.reload
-    assert not plan.changes
+    assert not plan.has_changes
 
 
 def test_parse_show() -> None:
     lines = ("LoadState=loaded", "ActiveState=active", "SubState=running", "UnitFileState=enabled", "NeedDaemonReload=yes", "MainPID=812")
     text = "\n".join((*lines, "NRestarts=2", "Result=success"))
-    assert parse_show(text) == Unit("loaded", "active", "running", "enabled", True, 812, 2, "success")
-    assert parse_show("") == Unit()
-    assert parse_show("MainPID=-1\nbroken\n").main_pid == 0
+    assert parse_systemctl_show(text) == Unit("loaded", "active", "running", "enabled", True, 812, 2, "success")
+    assert parse_systemctl_show("") == Unit()
+    assert parse_systemctl_show("MainPID=-1\nbroken\n").main_pid == 0
 
 
 A, B = "a" * 64, "b" * 64
 
 
 def test_parse_checksum_file() -> None:
-    assert parse_stamp(f"{A}  /etc/spark/spark-env.sh\n{B} */etc/x y\n") == {"/etc/spark/spark-env.sh": A, "/etc/x y": B}
+    assert parse_checksum_file(f"{A}  /etc/spark/spark-env.sh\n{B} */etc/x y\n") == {"/etc/spark/spark-env.sh": A, "/etc/x y": B}
     for broken in ("x", f"{A}  relative/path\n", f"{A[1:]}  /etc/x\n"):
         with pytest.raises(ValueError, match="not a line of sha256sum"):
-            parse_stamp(broken)
+            parse_checksum_file(broken)
 
 
 def test_stale_reason() -> None:
-    assert stale_reason(UP, {"/x": A}, {"/x": A}) == ""
-    assert stale_reason(UP, {"/x": A, "/y": A}, {"/x": B, "/y": None}) == "changed since its start: /x; removed since its start: /y"
-    assert stale_reason(UP, None, {}) == "the checksums of its configuration were not recorded at its start"
-    assert stale_reason(UP, {}, {}) == "the checksums of its configuration were not recorded at its start"
-    assert stale_reason(Unit("loaded", "active", need_reload=True), {"/x": A}, {"/x": A}) == "its unit file changed"
+    assert describe_stale_config(UP, {"/x": A}, {"/x": A}) == ""
+    assert (
+        describe_stale_config(UP, {"/x": A, "/y": A}, {"/x": B, "/y": None}) == "changed since its start: /x; removed since its start: /y"
+    )
+    assert describe_stale_config(UP, None, {}) == "the checksums of its configuration were not recorded at its start"
+    assert describe_stale_config(UP, {}, {}) == "the checksums of its configuration were not recorded at its start"
+    assert describe_stale_config(Unit("loaded", "active", need_reload=True), {"/x": A}, {"/x": A}) == "its unit file changed"
 
 
 @pytest.mark.parametrize(
@@ -96,16 +98,26 @@ def test_stale_reason() -> None:
     ],
 )
 def test_a_process_on_an_outdated_address_is_detected(now: set[str], bound: set[str], moved: bool) -> None:
-    assert moved_reason("h", now, bound) == ("it listens on 10.0.0.1, but h now resolves to 10.0.0.2" if moved else "")
+    assert describe_address_change("h", now, bound) == ("it listens on 10.0.0.1, but h now resolves to 10.0.0.2" if moved else "")
 
 
 def test_daemon_implementations_and_driver_loss() -> None:
-    assert daemon_kind([b"/usr/lib/jvm/bin/java", b"-Xmx1g", b"org.apache.spark.deploy.worker.Worker", b"spark://h:7077"]) == "apache"
-    assert daemon_kind([b"/usr/bin/python3", b"-I", b"/opt/sparkd/current/bin/sparkd", b"master", b""]) == "sparkd"
-    assert daemon_kind([b"/usr/bin/java", b"org.apache.spark.deploy.ExternalShuffleService"]) == "", "beside sparkd's worker"
-    assert daemon_kind([b"/usr/bin/java", b"org.apache.zookeeper.server.quorum.QuorumPeerMain"]) == daemon_kind([]) == ""
+    assert (
+        detect_daemon_implementation([b"/usr/lib/jvm/bin/java", b"-Xmx1g", b"org.apache.spark.deploy.worker.Worker", b"spark://h:7077"])
+        == "apache"
+    )
+    assert detect_daemon_implementation([b"/usr/bin/python3", b"-I", b"/opt/sparkd/current/bin/sparkd", b"master", b""]) == "sparkd"
+    assert detect_daemon_implementation([b"/usr/bin/java", b"org.apache.spark.deploy.ExternalShuffleService"]) == "", (
+        "beside sparkd's worker"
+    )
+    assert (
+        detect_daemon_implementation([b"/usr/bin/java", b"org.apache.zookeeper.server.quorum.QuorumPeerMain"])
+        == detect_daemon_implementation([])
+        == ""
+    )
     assert [
-        loses_drivers(*kinds) for kinds in (("sparkd", "sparkd"), ("sparkd", "apache"), ("apache", "sparkd"), ("apache", "apache"))
+        would_stop_lose_drivers(*kinds)
+        for kinds in (("sparkd", "sparkd"), ("sparkd", "apache"), ("apache", "sparkd"), ("apache", "apache"))
     ] == [
         False,
         True,
@@ -124,4 +136,4 @@ def test_daemon_implementations_and_driver_loss() -> None:
     ],
 )
 def test_check_mode_changes_make_a_service_stale(rewritten: list[str], reason: str) -> None:
-    assert forecast_reason(["/etc/spark/spark-env.sh", "/opt/spark/current/RELEASE"], rewritten) == reason
+    assert describe_pending_file_changes(["/etc/spark/spark-env.sh", "/opt/spark/current/RELEASE"], rewritten) == reason

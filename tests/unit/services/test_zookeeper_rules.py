@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import (
     RuleError,
     assign_ids,
-    judge,
+    evaluate_ensemble_health,
     parse_servers,
-    plan,
+    plan_membership_change,
 )
 
 names = st.lists(st.sampled_from("abcdefghij"), unique=True, min_size=1, max_size=7)
@@ -111,26 +111,26 @@ def test_configured_and_stored_ids_are_honoured_or_rejected(
 
 
 def test_a_new_ensemble_starts_all_at_once() -> None:
-    result = plan(lines("a", "b", "c"), {host: seen(host, data=False, running=False) for host in "abc"})
+    result = plan_membership_change(lines("a", "b", "c"), {host: seen(host, data=False, running=False) for host in "abc"})
     assert (result["switch"], result["old"], result["first"], result["rest"]) == (False, [], ["a", "b", "c"], [])
 
 
 def test_nothing_to_do() -> None:
     now = lines("a", "b", "c")
-    result = plan(now, {host: seen(host, servers=now) for host in "abc"})
+    result = plan_membership_change(now, {host: seen(host, servers=now) for host in "abc"})
     assert (result["switch"], result["old"], result["first"], result["rest"]) == (False, ["a", "b", "c"], [], [])
 
 
 def test_growing_from_one_server_keeps_it_in_every_quorum() -> None:
     new = lines("a", "b", "c")
     members = {"a": seen("a", servers=lines("a"))} | {host: seen(host, data=False, running=False) for host in "bc"}
-    result = plan(new, members)
+    result = plan_membership_change(new, members)
     assert (result["switch"], result["old"], result["first"], result["rest"]) == (True, ["a"], ["b"], ["c"])
 
 
 def test_growing_from_three_to_five_switches_the_old_ones_first() -> None:
     members = {host: seen(host, servers=lines("a", "b", "c")) for host in "abc"} | {h: seen(h, data=False, running=False) for h in "de"}
-    result = plan(lines("a", "b", "c", "d", "e"), members)
+    result = plan_membership_change(lines("a", "b", "c", "d", "e"), members)
     assert (result["switch"], result["old"], result["first"], result["rest"]) == (True, ["a", "b", "c"], [], ["d", "e"])
 
 
@@ -138,7 +138,7 @@ def test_growing_from_three_to_five_switches_the_old_ones_first() -> None:
 def test_no_quorum_can_form_without_all_that_hold_data_until_one_exists(size_old: int, size_new: int) -> None:
     old, new = list("abcde")[:size_old], list("abcde")[: max(size_old, size_new)]
     members = {h: seen(h, servers=lines(*old)) if h in old else seen(h, data=False, running=False) for h in new}
-    result = plan(lines(*new), members)
+    result = plan_membership_change(lines(*new), members)
     assert sorted(result["old"] + result["first"] + result["rest"]) == sorted(new)
     if result["first"]:
         started = len(result["old"]) + len(result["first"])
@@ -148,52 +148,52 @@ def test_no_quorum_can_form_without_all_that_hold_data_until_one_exists(size_old
 def test_shrinking_is_rejected_while_former_members_still_run() -> None:
     members = {"a": seen("a", servers=lines("a", "b", "c"), strangers=["b", "c"])}
     with pytest.raises(RuleError, match=r"b and c is no longer in the group zookeeper but still runs .*systemctl disable --now zookeeper"):
-        plan(lines("a"), members)
-    assert plan(lines("a"), {"a": seen("a", servers=lines("a", "b", "c"))})["switch"]
+        plan_membership_change(lines("a"), members)
+    assert plan_membership_change(lines("a"), {"a": seen("a", servers=lines("a", "b", "c"))})["switch"]
 
 
 def test_a_host_with_foreign_data_cannot_join() -> None:
     members = {"a": seen("a", servers=lines("a")), "b": seen("b", running=False, servers=lines("a", "b", "c"))}
     with pytest.raises(RuleError, match=r"b has ZooKeeper data but is not in the other members' server lists"):
-        plan(lines("a", "b", "c"), members | {"c": seen("c", data=False, running=False)})
+        plan_membership_change(lines("a", "b", "c"), members | {"c": seen("c", data=False, running=False)})
 
 
 def test_a_member_that_missed_a_membership_change_can_rejoin() -> None:
     now = lines("a", "b", "c", "d", "e")
     members = {host: seen(host, servers=now) for host in "abde"} | {"c": seen("c", servers=lines("a", "b", "c"))}
-    assert plan(now, members)["old"] == ["a", "b", "d", "e", "c"]
+    assert plan_membership_change(now, members)["old"] == ["a", "b", "d", "e", "c"]
 
 
 def test_empty_members_cannot_form_a_majority_while_a_member_with_data_is_unreachable() -> None:
     now = lines("a", "b", "c")
     members = {"a": seen("a", running=False, servers=now), "b": seen("b", data=False, running=False)}
     with pytest.raises(RuleError, match=r"c:2888:3888 is unreachable"):
-        plan(now, members)
+        plan_membership_change(now, members)
 
 
 def test_a_dead_member_does_not_stop_a_run_without_changes() -> None:
     now = lines("a", "b", "c")
-    assert not plan(now, {host: seen(host, servers=now) for host in "ab"})["switch"]
+    assert not plan_membership_change(now, {host: seen(host, servers=now) for host in "ab"})["switch"]
 
 
 def test_a_data_directory_change_that_abandons_data_is_rejected() -> None:
     with pytest.raises(RuleError, match=r"zookeeper_data_dir of a has changed, but its data is still in /old"):
-        plan(lines("a"), {"a": seen("a", data=False, old_data_dir="/old")})
+        plan_membership_change(lines("a"), {"a": seen("a", data=False, old_data_dir="/old")})
 
 
 def test_a_move_of_the_transaction_logs_needs_no_joint_restart() -> None:
-    assert not plan(lines("a"), {"a": seen("a", servers=lines("a"), former_log_dirs=["/old"])})["switch"]
+    assert not plan_membership_change(lines("a"), {"a": seen("a", servers=lines("a"), former_log_dirs=["/old"])})["switch"]
 
 
 def test_transaction_logs_are_not_mixed_with_other_logs() -> None:
     with pytest.raises(RuleError, match=r"zookeeper_data_log_dir of a has changed, but /new already contains .* are in /old"):
-        plan(lines("a"), {"a": seen("a", servers=lines("a"), former_log_dirs=["/old"], occupied_log_dir="/new")})
+        plan_membership_change(lines("a"), {"a": seen("a", servers=lines("a"), former_log_dirs=["/old"], occupied_log_dir="/new")})
 
 
 def test_an_ensemble_that_moves_to_other_addresses_switches_together() -> None:
     now = lines("a", "b", "c")
     members = {host: seen(host, servers=now, moved="it listens on 10.0.0.1") for host in "abc"}
-    result = plan(now, members)
+    result = plan_membership_change(now, members)
     assert (result["switch"], result["old"], result["first"], result["rest"]) == (True, ["a", "b", "c"], [], [])
 
 
@@ -228,20 +228,20 @@ DOWN = {"state": "down", "why": "refused"}
     ],
 )
 def test_verdict(states: dict[str, dict[str, Any]], quorum: bool, healthy: bool, why: str) -> None:
-    verdict = judge(states)
+    verdict = evaluate_ensemble_health(states)
     assert (verdict["quorum"], verdict["healthy"]) == (quorum, healthy)
     assert why in verdict["why"]
 
 
 def test_a_member_without_a_state_is_lost() -> None:
-    verdict = judge({"a": leader(1), "b": FOLLOWER}, ["a", "b", "c"])
+    verdict = evaluate_ensemble_health({"a": leader(1), "b": FOLLOWER}, ["a", "b", "c"])
     assert (verdict["quorum"], verdict["lost"], verdict["leader"], verdict["followers"]) == (True, ["c"], "a", ["b"])
     assert "c is down (it was not reached)" in verdict["why"]
 
 
 @given(st.dictionaries(st.sampled_from("abcde"), st.sampled_from(["leader", "follower", "standalone", "down", "observer"]), min_size=1))
 def test_healthy_implies_quorum_and_one_leader(modes: dict[str, str]) -> None:
-    verdict = judge({host: {"state": mode, "synced_followers": len(modes)} for host, mode in modes.items()})
+    verdict = evaluate_ensemble_health({host: {"state": mode, "synced_followers": len(modes)} for host, mode in modes.items()})
     assert verdict["quorum"] or not verdict["healthy"]
     assert bool(verdict["leader"]) or not verdict["quorum"]
     assert verdict["why"]

@@ -14,7 +14,7 @@ from polling import DEADLINE_S
 from sparkd.client.rest import Address
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.states import MasterStatus
-from sparkd.http.server import RunningServers, start_master
+from sparkd.http.server import RunningServers, start_master_servers
 
 T = TypeVar("T")
 
@@ -36,7 +36,7 @@ class Masters:
 
     def __enter__(self) -> Masters:
         self._thread.start()
-        self.running = [self.run(start_master(daemon)) for daemon in self.daemons]
+        self.running = [self.run(start_master_servers(daemon)) for daemon in self.daemons]
         self.lead(0)
         return self
 

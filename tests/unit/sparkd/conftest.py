@@ -31,9 +31,9 @@ def fake_stderr(monkeypatch: pytest.MonkeyPatch) -> FakeStderr:
 @pytest.fixture(scope="session", autouse=True)
 def compile_templates_once(tmp_path_factory):
     """Share the web UI's compiled templates between the tests. Compiling them takes most of the time of a short test."""
-    cache, create = jinja2.FileSystemBytecodeCache(tmp_path_factory.mktemp("templates")), rendering.Pages.environment.func
+    cache, create = jinja2.FileSystemBytecodeCache(tmp_path_factory.mktemp("templates")), rendering.Pages.jinja_environment.func
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(rendering.Pages.environment, "func", lambda self: create(self).overlay(bytecode_cache=cache))
+        patch.setattr(rendering.Pages.jinja_environment, "func", lambda self: create(self).overlay(bytecode_cache=cache))
         yield
 
 

@@ -27,7 +27,7 @@ from sparkd.coordination.api import (
 )
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch, Record
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 
 class Master:
@@ -41,7 +41,7 @@ class Master:
         self.shift_s = 0.0
 
     def clock(self) -> float:
-        return boot_s() + self.shift_s
+        return seconds_since_boot() + self.shift_s
 
     def on_elected(self, epoch: Epoch) -> None:
         self.events.append(("elected", epoch))

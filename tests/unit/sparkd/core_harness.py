@@ -120,7 +120,7 @@ class CoreHarness:
 
     def handle(self, event: Event, stored: bool = True) -> Outcome:
         """Apply an event to the cluster. With stored=False, the leader fails before it stores any write or sends any effect."""
-        outcome = self.last = self.cluster.handle(event, self.now)
+        outcome = self.last = self.cluster.handle_event(event, self.now)
         if stored:
             self.commit(outcome)
         return outcome
@@ -161,17 +161,19 @@ class CoreHarness:
     def prefetch(self) -> None:
         """Prefetch the store as a standby does."""
         records = self.records()
-        self.prefetch_cache.learn(records)
-        self.prefetch_cache.only(records)
+        self.prefetch_cache.decode_and_cache_records(records)
+        self.prefetch_cache.prune_stale_cache_entries(records)
 
     def failover(self) -> Outcome:
         """Replace the leader with a new leader that loads the store. Workers are not connected to it yet."""
         for worker in self.workers.values():
             worker.connected = False
             worker.inbox.clear()
-        plain, expected = Cluster.recover(self.policy, self.records(), self.now)
-        self.cluster, outcome = Cluster.recover(self.policy, self.records(), self.now, self.prefetch_cache)
-        assert (outcome, self.cluster.json_state()) == (expected, plain.json_state()), "what a standby has read ahead changes nothing"
+        plain, expected = Cluster.recover_from_records(self.policy, self.records(), self.now)
+        self.cluster, outcome = Cluster.recover_from_records(self.policy, self.records(), self.now, self.prefetch_cache)
+        assert (outcome, self.cluster.state_as_spark_json()) == (expected, plain.state_as_spark_json()), (
+            "what a standby has read ahead changes nothing"
+        )
         self.prefetch_cache = PrefetchCache()
         self.commit(outcome)
         return outcome
@@ -295,7 +297,7 @@ class CoreHarness:
         return answer.id
 
     def driver(self, driver_id: str) -> Driver:
-        found = self.cluster.driver(driver_id)
+        found = self.cluster.find_driver(driver_id)
         assert found is not None
         return found
 

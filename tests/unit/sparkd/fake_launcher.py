@@ -50,7 +50,7 @@ class FakeLauncher:
         return [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
 
     def cgroup(self, name: str) -> Path:
-        """Return a file of the cgroup that all commands with a limit share. The file "oom" has the result of `Limits.oom`."""
+        """Return a file of the cgroup that all commands with a limit share. The file "oom" has the result of `Limits.oom_kill_cause`."""
         return Path(self.socket).with_name(name)
 
 
@@ -73,7 +73,7 @@ def serving(cgroup_version: int = 0, umask: int = -1) -> Iterator[FakeLauncher]:
 
 def imitate_cgroups(root: Path, version: int, patch=setattr) -> None:
     """Put this process into the cgroup /unit of a directory that follows the kernel's rules for files, controllers and processes."""
-    read, mkdir, owner = launcher.read, os.mkdir, os.geteuid()
+    read, mkdir, owner = launcher.read_file, os.mkdir, os.geteuid()
 
     def create(directory: Path, files: dict[str, str]) -> None:
         for name, text in files.items():
@@ -109,14 +109,14 @@ def imitate_cgroups(root: Path, version: int, patch=setattr) -> None:
     create(root, v2 if version == 2 else {"cpu/unit/cpu.shares": ""})
     membership = "0::/unit\n" if version == 2 else "3:memory:/unit\n2:cpu,cpuacct:/unit\n1:name=systemd:/unit\n0::/\n"
     patch(launcher, "CGROUPS", str(root))
-    patch(launcher, "read", lambda path: membership if path == "/proc/self/cgroup" else read(path))
-    patch(launcher, "write", write)
+    patch(launcher, "read_file", lambda path: membership if path == "/proc/self/cgroup" else read(path))
+    patch(launcher, "write_file", write)
     patch(launcher, "os", SimpleNamespace(**vars(os) | {"mkdir": create_cgroup}))
 
 
 def _serve(link: socket.socket, directory: str, cgroup_version: int) -> None:
     private, real = tempfile.mkdtemp(dir=directory), launcher.PRIVATE_DIRECTORY
-    receive, become, own = launcher.receive, launcher.become, pwd.getpwuid(os.geteuid())
+    receive, become, own = launcher.receive_request, launcher.drop_privileges, pwd.getpwuid(os.geteuid())
 
     def rewritten(link: socket.socket, worker: str) -> tuple[dict[str, Any], list[int]]:
         request, fds = receive(link, worker)
@@ -137,15 +137,15 @@ def _serve(link: socket.socket, directory: str, cgroup_version: int) -> None:
 
     def limits(memory_mb: int, _cores: int) -> SimpleNamespace:
         oom = Path(directory, "oom").read_text
-        return SimpleNamespace(job=directory, weight=(os.devnull, 1), oom_events=[], oom=oom, peak_mb=lambda: memory_mb)
+        return SimpleNamespace(job=directory, weight=(os.devnull, 1), oom_events=[], oom_kill_cause=oom, peak_memory_mb=lambda: memory_mb)
 
-    launcher.PRIVATE_DIRECTORY, launcher.receive, launcher.job_account = private, rewritten, account
+    launcher.PRIVATE_DIRECTORY, launcher.receive_request, launcher.validate_job_account = private, rewritten, account
     if cgroup_version:
         imitate_cgroups(Path(directory), cgroup_version)
     else:
         launcher.Limits = limits
-    launcher.become = lambda found, groups: found.pw_uid == own.pw_uid or become(found, groups)
-    launcher.serve(link, own.pw_name, JOBS_GROUP)
+    launcher.drop_privileges = lambda found, groups: found.pw_uid == own.pw_uid or become(found, groups)
+    launcher.serve_connection(link, own.pw_name, JOBS_GROUP)
     shutil.rmtree(private, ignore_errors=True)
 
 

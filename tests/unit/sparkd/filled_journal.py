@@ -15,5 +15,5 @@ def report(number: int, state: str = "RUNNING") -> ProcessReport:
 async def filled(path: Path, count: int) -> Journal:
     journal = Journal(path)
     for number in range(count):
-        await journal.entry(report(number), wait_s=2.0)
+        await journal.append_report(report(number), wait_s=2.0)
     return journal

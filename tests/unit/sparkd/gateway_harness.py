@@ -42,10 +42,10 @@ class JvmEnv(SparkEnv):
 
     def __init__(self, handler: Any, line: SparkVersion, auth: SparkAuth | None = None) -> None:
         super().__init__(sm.Address("127.0.0.1", 0), LINES, handler, auth=auth)
-        self.own = line.info(sm.CheckLine.telling).suid
+        self.own = line.class_metadata(sm.CheckLine.telling).suid
         self.refused = 0
 
-    def _message(self, peer: Peer, request: Request) -> tuple[sm.Message | None, str]:
+    def _decode_message(self, peer: Peer, request: Request) -> tuple[sm.Message | None, str]:
         name = b"r\0" + bytes([len(sm.CheckLine.telling)]) + sm.CheckLine.telling.encode()  # The start of a class descriptor.
         _, there, rest = request.stream.partition(name)
         given = int.from_bytes(rest[:8], "big", signed=True)
@@ -53,14 +53,14 @@ class JvmEnv(SparkEnv):
             self.refused += 1
             why = f"stream classdesc serialVersionUID = {given}, local class serialVersionUID = {self.own}"
             return None, f"java.io.InvalidClassException: {sm.CheckLine.telling}; local class incompatible: {why}\n\tat java.base/java.io"
-        return super()._message(peer, request)
+        return super()._decode_message(peer, request)
 
 
 class Driver:
     """A fake driver with an RpcEnv and an AppClient endpoint. It also serves as a fake spark-submit."""
 
     def __init__(self, line: str = "4.3") -> None:
-        found = LINES.named(line)
+        found = LINES.find_version_by_name(line)
         assert found is not None
         self.line = found
         self.messages: asyncio.Queue[sm.Message] = asyncio.Queue()
@@ -73,7 +73,7 @@ class Driver:
 
     async def start(self, port: int = 0, auth: SparkAuth | None = None) -> Driver:
         self.env = JvmEnv(self, self.line, auth)
-        self.server = await asyncio.start_server(self.env.serve, "127.0.0.1", port)
+        self.server = await asyncio.start_server(self.env.serve_connection, "127.0.0.1", port)
         self.port = self.server.sockets[0].getsockname()[1]
         self.env.me = sm.Address("127.0.0.1", self.port)
         return self
@@ -84,12 +84,12 @@ class Driver:
 
     async def connect(self, *masters: Master) -> Driver:
         for master in masters:
-            self.masters.append(await self.env.dial(sm.Address("127.0.0.1", master.address().port), self.line))
+            self.masters.append(await self.env.connect_to_peer(sm.Address("127.0.0.1", master.address().port), self.line))
         return self
 
     def register(self, description: sm.AppDescription | None = None) -> None:
         for master in self.masters:
-            master.send("Master", sm.RegisterApplication(description or described(), self.env.ref("AppClient")))
+            master.send("Master", sm.RegisterApplication(description or described(), self.env.endpoint_ref("AppClient")))
 
     async def next(self, kind: type[M]) -> M:
         message = await asyncio.wait_for(self.messages.get(), ATTEMPT_S)
@@ -116,19 +116,19 @@ class Driver:
 
     # Handler
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         return ("AppClient", "client", "Worker")
 
-    async def received(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:
+    async def handle_message(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:
         self.master = peer
         self.messages.put_nowait(message)
         if isinstance(message, sm.MasterChanged) and self.acknowledges:
             peer.send("Master", sm.MasterChangeAcknowledged(self.app_id))
 
-    async def asked(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:
+    async def handle_request(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:
         return None
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         self.closed.append(peer)
 
 

@@ -22,7 +22,7 @@ from sparkd.core.events import ClearCompleted, KillAllDrivers, KillDriver, Proce
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Now, Policy, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.interfaces import LogSlice, NotAlive, NotDurable
-from sparkd.http.server import RunningServers, start_master, start_worker
+from sparkd.http.server import RunningServers, start_master_servers, start_worker_server
 from sparkd.master.notifications import Notifications
 from sparkd.master.schedule_runner import Schedules
 from sparkd.settings import MasterSettings, RestSettings, WebSettings, WorkerSettings
@@ -69,7 +69,7 @@ class FakeMaster:
 
     def __post_init__(self):
         self.schedules = Schedules(self)
-        self.notifications = Notifications(self, Tasks("test"), self.schedules.acknowledge)
+        self.notifications = Notifications(self, Tasks("test"), self.schedules.acknowledge_notification)
 
     def status(self) -> MasterStatus:
         return self.reported_status
@@ -83,7 +83,7 @@ class FakeMaster:
     def epoch(self) -> Epoch | None:
         return self.term
 
-    def since_ms(self) -> int:
+    def status_since_ms(self) -> int:
         return 1_700_000_000_000
 
     def masters(self) -> Sequence[MasterAddress]:
@@ -92,16 +92,16 @@ class FakeMaster:
     def cluster(self) -> Cluster | None:
         return self.core if self.reported_status is not MasterStatus.STANDBY else None
 
-    async def settled(self) -> bool:
+    async def wait_until_stored(self) -> bool:
         return self.cluster() is not None
 
-    def set_aside(self) -> Sequence[SetAside]:
+    def quarantined_records(self) -> Sequence[SetAside]:
         return self.quarantined
 
-    def coordination(self) -> Mapping[str, object]:
+    def coordination_status(self) -> Mapping[str, object]:
         return {"engine": "NONE", "connected": self.connected}
 
-    def figures(self) -> Mapping[str, float]:
+    def metric_values(self) -> Mapping[str, float]:
         return self.numbers
 
     def job_defaults(self):
@@ -110,10 +110,10 @@ class FakeMaster:
     def key_expiry_s(self, key_id):
         return float("inf")
 
-    def rotation_report(self):
+    def secret_rotation_report(self):
         return {}
 
-    def missed_rotation(self):
+    def has_missed_key_rotation(self):
         return False
 
     def revocations(self):
@@ -123,10 +123,10 @@ class FakeMaster:
         self._lead()
         self.handle(Revoke((revocation,)))
 
-    def version(self) -> int:
+    def state_version(self) -> int:
         return self.shown
 
-    async def changed(self, since: int, timeout_s: float) -> int:
+    async def wait_for_change(self, since: int, timeout_s: float) -> int:
         end = time.monotonic() + timeout_s
         await asyncio.sleep(0)
         while since == self.shown and (left := end - time.monotonic()) > 0:
@@ -144,7 +144,7 @@ class FakeMaster:
     def handle(self, event: Any) -> Answer:
         """Pass an event to the core and return its Answer, or a successful Answer if it produced none."""
         self.shown += 1
-        outcome = self.core.handle(event, Now(time.time_ns() // 1_000_000, time.monotonic()))
+        outcome = self.core.handle_event(event, Now(time.time_ns() // 1_000_000, time.monotonic()))
         return next((effect for effect in outcome.effects if isinstance(effect, Answer)), Answer(0, True, ""))
 
     async def submit(self, description: DriverDescription, request_id: str = "") -> Answer:
@@ -160,7 +160,7 @@ class FakeMaster:
         self._lead()
         return self.handle(KillAllDrivers(0))
 
-    async def clear(self) -> Answer:
+    async def clear_completed(self) -> Answer:
         self._lead()
         return self.handle(ClearCompleted(0))
 
@@ -201,25 +201,25 @@ class FakeWorker:
     def epoch(self) -> Epoch | None:
         return Epoch("c1", 7)
 
-    def running(self) -> Sequence[ProcessReport]:
+    def running_processes(self) -> Sequence[ProcessReport]:
         return self.runs
 
-    def finished(self) -> Sequence[ProcessReport]:
+    def finished_processes(self) -> Sequence[ProcessReport]:
         return self.ran
 
-    def used(self) -> tuple[int, int]:
+    def used_cores_and_memory(self) -> tuple[int, int]:
         return (2, 512)
 
     def journal_backlog(self) -> int:
         return 3
 
-    def problems(self) -> Sequence[str]:
+    def operator_warnings(self) -> Sequence[str]:
         return ()
 
-    def figures(self) -> Mapping[str, float]:
+    def metric_values(self) -> Mapping[str, float]:
         return {"refused_stale_commands_total": 2.0}
 
-    def description(self, owner: str) -> Mapping[str, str]:
+    def job_name_and_command(self, owner: str) -> Mapping[str, str]:
         return {"name": f"name of {owner}", "command": "sleep 1"}
 
     def read_log(self, owner: str, number: int, name: str, offset: int | None, length: int) -> LogSlice:
@@ -227,12 +227,12 @@ class FakeWorker:
 
     read_output = read_log
 
-    def version(self) -> int:
+    def state_version(self) -> int:
         return 0
 
-    async def changed(self, since: int, timeout_s: float) -> int:
+    async def wait_for_change(self, since: int, timeout_s: float) -> int:
         await asyncio.sleep(timeout_s)
-        return self.version()
+        return self.state_version()
 
 
 @dataclass
@@ -278,7 +278,7 @@ async def serving(
     daemon: FakeMaster | FakeWorker, tls: ssl.SSLContext | None = None, timeout_s: float = DEADLINE_S
 ) -> AsyncIterator[Client]:
     """Run the daemon's servers on loopback, and yield a client for them."""
-    running = await (start_master(daemon) if isinstance(daemon, FakeMaster) else start_worker(daemon))
+    running = await (start_master_servers(daemon) if isinstance(daemon, FakeMaster) else start_worker_server(daemon))
     try:
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=timeout_s)) as session:
             yield Client(running, session, tls)

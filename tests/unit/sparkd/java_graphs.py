@@ -118,7 +118,7 @@ class _Maker:
                 node.values = [self._primitive(code) if code in _PRIMITIVES else self._value() for _ in range(count)]
         elif isinstance(node, JavaObject):
             external = node.desc.flags & SC_EXTERNALIZABLE
-            for desc in node.desc.chain():
+            for desc in node.desc.class_hierarchy():
                 data = ClassData()
                 for field in () if external else desc.fields:
                     data.values[field.name] = self._primitive(field.code) if field.code in _PRIMITIVES else self._value()

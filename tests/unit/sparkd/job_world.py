@@ -41,12 +41,12 @@ class World(CoreHarness):
         return self.workers[self.driver(driver_id).worker_id]
 
     def end(self, driver_id, code):
-        self.exit(self.worker_of(driver_id), self.driver(driver_id).ref, code)
+        self.exit(self.worker_of(driver_id), self.driver(driver_id).process_ref, code)
         self.sync()
 
     def report(self, driver_id, state, **more):
         driver = self.driver(driver_id)
-        self.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.ref, state, *driver.shape, **more)))
+        self.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.process_ref, state, *driver.cores_and_memory_mb, **more)))
 
     def cut_off(self, driver_id):
         self.disconnect(worker := self.worker_of(driver_id))
@@ -57,4 +57,4 @@ class World(CoreHarness):
         return self.driver(driver_id).state, self.driver(driver_id).attempt
 
     def cores(self, app_id):
-        return self.cluster.application(app_id).cores_granted
+        return self.cluster.find_application(app_id).cores_granted

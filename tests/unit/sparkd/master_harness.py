@@ -106,7 +106,7 @@ class Worker:
     def __init__(self, worker_id: str, cores: int) -> None:
         self.id = worker_id
         port = 1 + zlib.crc32(worker_id.encode()) % 60_000
-        self.info = WorkerInfo(worker_id, "127.0.0.1", port, cores, 4096, cluster_secret_ids=ClusterSecrets(SECRET).ids())
+        self.info = WorkerInfo(worker_id, "127.0.0.1", port, cores, 4096, cluster_secret_ids=ClusterSecrets(SECRET).accepted_fingerprints())
         self.links: list[Connection] = []
         self.seq = 0
 

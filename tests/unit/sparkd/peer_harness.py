@@ -64,7 +64,7 @@ class Cluster:
         return app
 
     def known(self, worker: FakeWorker) -> CoreWorker:
-        cluster = self.leader.in_memory()
+        cluster = self.leader.in_memory_cluster()
         assert cluster is not None
         return cluster.workers[worker.id]
 
@@ -74,13 +74,13 @@ class Cluster:
         return answer.id
 
     def driver(self, driver_id: str) -> Driver:
-        cluster = self.leader.in_memory()
-        found = cluster.driver(driver_id) if cluster is not None else None
+        cluster = self.leader.in_memory_cluster()
+        found = cluster.find_driver(driver_id) if cluster is not None else None
         assert found is not None
         return found
 
     def refused(self) -> float:
-        return self.leader.figures()["jvm_refused_total"]
+        return self.leader.metric_values()["jvm_refused_total"]
 
 
 class Intruder(FakeWorker):
@@ -93,7 +93,7 @@ class Intruder(FakeWorker):
         """Send a message and wait until the master has processed it."""
         peer = await self.to(master)
         peer.send(MASTER, message)
-        assert await peer.ask("endpoint-verifier", m.CheckExistence(MASTER)) is True
+        assert await peer.send_request("endpoint-verifier", m.CheckExistence(MASTER)) is True
 
 
 @asynccontextmanager

@@ -111,9 +111,16 @@ class Laptop:
 
     def tool(self, *command):
         """Run a tool from the index that this machine's pip uses."""
-        pip = pip_config.read(os.environ, "install")
-        variables = {"UV_SYSTEM_CERTS": "true", "UV_INDEX_STRATEGY": "unsafe-best-match", **pip_config.uv_variables(pip), **os.environ}
-        run(UV, "tool", "run", *pip_config.uv_options(pip), *command, env=variables | pip_config.certificates(pip, os.environ, self.top))
+        pip = pip_config.read_pip_settings(os.environ, "install")
+        variables = {"UV_SYSTEM_CERTS": "true", "UV_INDEX_STRATEGY": "unsafe-best-match", **pip_config.to_uv_environment(pip), **os.environ}
+        run(
+            UV,
+            "tool",
+            "run",
+            *pip_config.to_uv_options(pip),
+            *command,
+            env=variables | pip_config.write_ca_bundle_for_uv(pip, os.environ, self.top),
+        )
 
     def write(self, files):
         tree(self.root, files)
@@ -129,7 +136,7 @@ class Laptop:
         self.described, self.job = described, Path(tempfile.mkdtemp(dir=self.top), "job")
         self.hashes = {each["kind"]: each["sha256"] for each in uploads._uploads}
         description = DriverDescription(**described, uploads=tuple(Upload(**each) for each in uploads._uploads))
-        self._environment = asyncio.run(staging.place_uploads(description, self.job.parent, get, {})).environment
+        self._environment = asyncio.run(staging.stage_uploads(description, self.job.parent, get, {})).environment
         return "driver"
 
     def send(self, *options):

@@ -22,7 +22,7 @@ from sparkd.coordination.zookeeper import bootstrap
 from sparkd.core import events
 from sparkd.core.features import BACKFILLS, FETCH, USERS, WORKER_FEATURES
 from sparkd.core.ownership import Role, User
-from sparkd.core.user_tokens import user_key
+from sparkd.core.user_tokens import derive_user_signing_key
 from sparkd.core.values import Policy, ProcessReport, WorkerInfo
 from sparkd.http import schedule_routes
 from sparkd.http.security.auth import sign
@@ -71,9 +71,9 @@ class World:
         self._thread = threading.Thread(target=self._serve, daemon=True)
         self._thread.start()
         monkeypatch.setattr(schedule_runner, "CHECK_S", 10**6)
-        monkeypatch.setattr(schedule_runner, "boot_s", lambda: self.now_s)
+        monkeypatch.setattr(schedule_runner, "seconds_since_boot", lambda: self.now_s)
         for module in (schedule_runner, schedule_routes):
-            monkeypatch.setattr(module, "wall_ms", lambda: int(1000 * self.now_s))
+            monkeypatch.setattr(module, "unix_time_ms", lambda: int(1000 * self.now_s))
 
     def close(self):
         self.stop()
@@ -133,7 +133,9 @@ class World:
         """Write the users file. The next master that starts has separate users."""
         path = self.directory / "users"
         path.touch(0o600)
-        path.write_text("".join(f"{line}\n" for line in (*map(users_file.line, users), *(name + users_file.REMOVED for name in removed))))
+        path.write_text(
+            "".join(f"{line}\n" for line in (*map(users_file.format_user_line, users), *(name + users_file.REMOVED for name in removed)))
+        )
         base = settings()
         self.policy = replace(self.policy, separate_users=True)
         self.worker = replace(self.worker, features=(*WORKER_FEATURES, USERS))
@@ -143,9 +145,9 @@ class World:
             "rest": replace(base.rest, open_to_all=False, token_key=KEY, users_file=path),
         }
 
-    def post(self, event):
+    def post_event(self, event):
         async def post():
-            self.leader.post(event)
+            self.leader.post_event(event)
             await self.leader.barrier()
 
         self.run(post())
@@ -154,7 +156,9 @@ class World:
         """Register the worker again, with the drivers that it runs."""
         self.worker = replace(self.worker, **changes)
         placed = [driver for driver in self.leader.cluster().drivers.values() if driver.worker_id]
-        self.post(events.WorkerRegistered(self.worker, tuple(ProcessReport(driver.ref, "RUNNING", 1, 1024) for driver in placed)))
+        self.post_event(
+            events.WorkerRegistered(self.worker, tuple(ProcessReport(driver.process_ref, "RUNNING", 1, 1024) for driver in placed))
+        )
 
     # Time and jobs
 
@@ -164,7 +168,7 @@ class World:
     def at(self, clock, day=1):
         """Set the clock, let the leader check its schedules once, and return the scheduled times of all runs so far."""
         self.set_clock(clock, day)
-        self.run(self.leader.schedules.check())
+        self.run(self.leader.schedules.process_all_schedules())
         self.run(self.leader.barrier())
         return [run["scheduled_time"] for run in reversed(self.status()["runs"]) if run["driver_id"]] if self.exists() else []
 
@@ -180,13 +184,13 @@ class World:
         for driver in list(self.leader.cluster().drivers.values()):
             if name in (None, driver.description.name):
                 self._sequence += 1
-                report = ProcessReport(driver.ref, state, 1, 1024, seq=self._sequence, exit_code=int(state != "FINISHED"))
-                self.post(events.ProcessChanged(self.worker.id, report))
+                report = ProcessReport(driver.process_ref, state, 1, 1024, seq=self._sequence, exit_code=int(state != "FINISHED"))
+                self.post_event(events.ProcessChanged(self.worker.id, report))
 
     # Clients
 
     def client(self, user=None):
-        token = Token(sign({"sub": user.name}, user_key(KEY, user), f"user:{user.name}")) if user else None
+        token = Token(sign({"sub": user.name}, derive_user_signing_key(KEY, user), f"user:{user.name}")) if user else None
         return Client(addresses(self.leader.address().rest), token, patience_s=5.0)
 
     @property

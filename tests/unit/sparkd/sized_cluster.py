@@ -7,13 +7,13 @@ from gateway_harness import described
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
-from sparkd.config.precedence import with_cluster_defaults
+from sparkd.config.precedence import add_cluster_defaults
 from sparkd.core import events, sizes
 from sparkd.core.features import LIMITS, MASTER_FEATURES
-from sparkd.core.memory_limits import amounts_of
+from sparkd.core.memory_limits import parse_non_heap_amounts
 from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue
 from sparkd.rpc.spark.messages import Profile
-from sparkd.spark_peers.descriptions import default_profile
+from sparkd.spark_peers.descriptions import default_resource_profile
 
 CORES = "spark.executor.cores"
 HEAP = "spark.executor.memory"
@@ -30,14 +30,14 @@ class SizedCluster(CoreHarness):
         super().__init__(Policy(memory_limits=limits, queues=(Queue("team", 1, maximum),), **policy))
         hardware = {f"w{number}": Capacity(cores, gib * 1024) for number, (cores, gib, _) in enumerate(hosts)}
         request = {"cores": 0, "memory_mb": 0, "services_mb": 1280, "limits": limits}
-        self.computed = auto_size.compute(dict.fromkeys(hardware, request), hardware, inventory or {}, None)
+        self.computed = auto_size.compute_sizes(dict.fromkeys(hardware, request), hardware, inventory or {}, None)
         self.defaults = self.computed.properties
         for (name, offer), (_, _, gpus) in zip(self.computed.offers.items(), hosts, strict=True):
             resources = {"gpu": tuple(map(str, range(gpus)))} if gpus else {}
             self.add_worker(name, *offer, features=(LIMITS, *MASTER_FEATURES), resources=resources)
 
     def describe(self, properties=None, **options):
-        return with_cluster_defaults(DriverDescription("python", properties=properties or {}, queue="team", **options), self.defaults)
+        return add_cluster_defaults(DriverDescription("python", properties=properties or {}, queue="team", **options), self.defaults)
 
     def check(self, properties=None):
         return self.cluster.check_submission(self.describe(properties), self.defaults)
@@ -61,7 +61,7 @@ class SizedCluster(CoreHarness):
     def exhaust_memory(self, process, over_limit):
         """End a driver or an executor at its memory limit, or else with an OutOfMemoryError."""
         worker = self.workers[process.worker_id]
-        worker.end(process.ref, -9 if over_limit else 52)
+        worker.end(process.process_ref, -9 if over_limit else 52)
         worker.journal[-1] = dataclasses.replace(worker.journal[-1], over_limit=over_limit)
         self.sync()
 
@@ -76,15 +76,15 @@ class SizedCluster(CoreHarness):
         return self.register(driver.description.properties, driver_id) if driver.state == "RUNNING" else None
 
     def register(self, properties, driver_id=""):
-        size = sizes.ProcessSize.of(properties, "executor")
-        max_cores = sizes.count(properties, "spark.cores.max") or None
+        size = sizes.ProcessSize.from_properties(properties, "executor")
+        max_cores = sizes.parse_count_property(properties, "spark.cores.max") or None
         tasks = {"cpus": float(properties.get(sizes.TASK_CPUS, 1)), "gpu": float(properties.get(TASK_GPUS, 0))}
         resources = {"gpu": int(properties[GPUS])} if GPUS in properties else {}
-        asked = Profile(0, size.cores, size.heap_mb, resources, amounts_of(properties, "executor"), tasks)
+        asked = Profile(0, size.cores, size.heap_mb, resources, parse_non_heap_amounts(properties, "executor"), tasks)
         sent = described(profile=asked, max_cores=max_cores)
         environment = {key.rpartition(".")[2]: value for key, value in properties.items() if key.startswith("spark.executorEnv.")}
         sent = dataclasses.replace(sent, command=dataclasses.replace(sent.command, environment=environment))
-        profile = default_profile(sent, self.policy)
+        profile = default_resource_profile(sent, self.policy)
         app_id = self.register_app(ApplicationDescription("job", max_cores=max_cores, profile=profile, driver_id=driver_id, queue="team"))
         self.sync()
         return self.cluster.applications[app_id]

@@ -27,7 +27,7 @@ from sparkd.settings import SparkAuth
 OLD: Any = SimpleNamespace(name="3.5")
 MIDDLE: Any = SimpleNamespace(name="4.0")
 NEW: Any = SimpleNamespace(name="4.3")
-LINES: Any = SimpleNamespace(newest=NEW, all=lambda: (OLD, MIDDLE, NEW))
+LINES: Any = SimpleNamespace(newest_version=NEW, all_versions=lambda: (OLD, MIDDLE, NEW))
 
 
 class FakeCodec:
@@ -45,7 +45,7 @@ class FakeCodec:
             raise ValueError(f"no class {stream[1:].decode()} with this SUID in any line")
         fits, _, number = stream.decode().partition(" ")
         names = fits.split(",")
-        return self.values[int(number)], tuple(line for line in lines.all() if line.name in names)
+        return self.values[int(number)], tuple(line for line in lines.all_versions() if line.name in names)
 
 
 CODEC = FakeCodec()
@@ -63,15 +63,15 @@ class Endpoint:
         self.peers: list[Peer] = []
         self.gone: asyncio.Queue[Peer] = asyncio.Queue()
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         return self.names
 
-    async def received(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> None:
+    async def handle_message(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> None:
         self.note(peer, message)
         if isinstance(message, KillDriver):
             raise RuntimeError("a handler with a defect")
 
-    async def asked(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
+    async def handle_request(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
         self.note(peer, message)
         answer = self.answers.get(type(message), True)
         if isinstance(answer, asyncio.Event):
@@ -86,7 +86,7 @@ class Endpoint:
             self.peers.append(peer)
         self.messages.put_nowait(message)
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         self.gone.put_nowait(peer)
 
 
@@ -98,7 +98,7 @@ class EnvHarness:
         self.other = SparkEnv(Address("127.0.0.1", 45454), LINES, app, CODEC, auth)
 
     async def dial(self) -> Peer:
-        return await self.other.dial(self.env.me, OLD)
+        return await self.other.connect_to_peer(self.env.me, OLD)
 
     async def raw(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         return await asyncio.open_connection("127.0.0.1", self.server.port)
@@ -113,7 +113,7 @@ class EnvHarness:
 
     async def still_serves(self) -> None:
         peer = await self.dial()
-        assert await peer.ask("endpoint-verifier", CheckExistence("Master")) is True
+        assert await peer.send_request("endpoint-verifier", CheckExistence("Master")) is True
         peer.close()
 
 
@@ -127,7 +127,7 @@ async def two_envs(
     async def reject(connection: object) -> None:
         raise AssertionError
 
-    server = await serve("127.0.0.1", 0, b"secret", reject, others={0: env.serve}, admission=env.admission)
+    server = await serve("127.0.0.1", 0, b"secret", reject, others={0: env.serve_connection}, admission=env.admission)
     env.me = Address("127.0.0.1", server.port)
     harness = EnvHarness(server, env, env._handler, app or Endpoint("AppClient"), client_auth or auth)  # type: ignore[arg-type]
     try:
@@ -141,17 +141,17 @@ async def two_envs(
 
 
 def one_way(endpoint: str, message: Message, line: Any = OLD, sender: Address | None = DRIVER) -> bytes:
-    return frames.one_way_frame(frames.request_body(sender, None, endpoint, CODEC.encode(message, line)))
+    return frames.encode_one_way_frame(frames.encode_request_body(sender, None, endpoint, CODEC.encode(message, line)))
 
 
 def question(number: int, message: Message, endpoint: str = "Master", line: Any = OLD) -> bytes:
-    return frames.request_frame(number, frames.request_body(DRIVER, None, endpoint, CODEC.encode(message, line)))
+    return frames.encode_request_frame(number, frames.encode_request_body(DRIVER, None, endpoint, CODEC.encode(message, line)))
 
 
 async def next_frame(reader: asyncio.StreamReader) -> frames.Frame:
     head = await reader.readexactly(8)
     parser = frames.Parser()
     parser.feed(head + await reader.readexactly(struct.unpack(">q", head)[0] - 8))
-    frame = parser.next()
+    frame = parser.next_frame()
     assert frame is not None
     return frame

@@ -161,8 +161,8 @@ def differences(one: Node, other: Node) -> list[str]:
             if id(left) in pairs:
                 continue
             pairs[id(left)] = id(right)
-            if (left.name, left.desc.suid) != (right.name, right.desc.suid):
-                found.append(f"{path}: {left.name} and {right.name}")
+            if (left.class_name, left.desc.suid) != (right.class_name, right.desc.suid):
+                found.append(f"{path}: {left.class_name} and {right.class_name}")
                 continue
             for a, b in zip(left.data, right.data, strict=True):
                 for name in sorted(a.values.keys() | b.values.keys()):

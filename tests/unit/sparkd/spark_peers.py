@@ -35,7 +35,7 @@ def shipped() -> SparkVersions:
 
 def line_of(name: str) -> SparkVersion:
     """Return the bundled Spark version with this name."""
-    found = shipped().named(name)
+    found = shipped().find_version_by_name(name)
     assert found is not None, f"no table of Spark {name}"
     return found
 
@@ -68,7 +68,7 @@ class FakePeer:
 
     async def listen(self) -> None:
         """Listen for connections from masters."""
-        self._server = await asyncio.start_server(self.env.serve, HOST, 0)
+        self._server = await asyncio.start_server(self.env.serve_connection, HOST, 0)
         self.env.me = Address(HOST, self._server.sockets[0].getsockname()[1])
 
     @property
@@ -91,9 +91,9 @@ class FakePeer:
     async def reach(self, master: Address) -> Peer:
         """Return a connection to a master whose endpoint exists (setupEndpointRef). Raises OSError, AskFailed."""
         peer = self._dialled.get(master)
-        if peer is None or peer.closing:
-            peer = self._dialled[master] = await self.env.dial(master, self.line)
-        if await peer.ask(VERIFIER, m.CheckExistence(MASTER)) is not True:
+        if peer is None or peer.is_closing:
+            peer = self._dialled[master] = await self.env.connect_to_peer(master, self.line)
+        if await peer.send_request(VERIFIER, m.CheckExistence(MASTER)) is not True:
             raise AskFailed(f"no endpoint {MASTER} at {master}")
         return peer
 
@@ -110,7 +110,7 @@ class FakePeer:
         """Send a request to the current master. Raises AskFailed."""
         if self.master is None:
             raise AskFailed("there is no master yet")
-        return await self.master.ask(MASTER, message, timeout_s)
+        return await self.master.send_request(MASTER, message, timeout_s)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a background task until `stop` is called."""
@@ -130,18 +130,18 @@ class FakePeer:
 
     # --- Handler
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         return (self.endpoint,)
 
-    async def received(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> None:
+    async def handle_message(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> None:
         self.messages.append(message)
         self.take(peer, message)
         self._changed.set()
 
-    async def asked(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
+    async def handle_request(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
         raise AssertionError(f"no master asks, this one asked {type(message).__name__}")
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         if peer is self.master:
             self.lost_masters += 1
             self.disconnected()
@@ -201,7 +201,7 @@ class FakeApp(FakePeer):
     async def _register(self) -> None:
         for _ in range(self.attempts):
             self.registrations += 1
-            await self.send_to_all(lambda _: m.RegisterApplication(self.description, self.env.ref(self.endpoint)))
+            await self.send_to_all(lambda _: m.RegisterApplication(self.description, self.env.endpoint_ref(self.endpoint)))
             await asyncio.sleep(self.retry_s)
             if self.app_id:
                 return
@@ -316,7 +316,7 @@ class FakeWorker(FakePeer):
         me = self.env.me
         url = f"http://{HOST}:8081"
         return m.RegisterWorker(
-            self.id, me.host, me.port, self.env.ref(self.endpoint), self.cores, self.memory, url, master, self.resources
+            self.id, me.host, me.port, self.env.endpoint_ref(self.endpoint), self.cores, self.memory, url, master, self.resources
         )
 
     def disconnected(self) -> None:
@@ -332,7 +332,7 @@ class FakeWorker(FakePeer):
     async def _beat(self) -> None:
         while True:
             if self.master is not None:
-                self.master.send(MASTER, m.Heartbeat(self.id, self.env.ref(self.endpoint)))
+                self.master.send(MASTER, m.Heartbeat(self.id, self.env.endpoint_ref(self.endpoint)))
             await asyncio.sleep(self.heartbeat_s)
 
     def take(self, peer: Peer, message: Message) -> None:
@@ -403,7 +403,7 @@ class FakeSubmitter(FakePeer):
 
         async def ask(master: Address) -> object:
             try:
-                return await (await self.reach(master)).ask(MASTER, message)
+                return await (await self.reach(master)).send_request(MASTER, message)
             except (OSError, AskFailed) as error:
                 return error
 

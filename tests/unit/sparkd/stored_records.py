@@ -6,7 +6,7 @@ They hold four drivers, one of which is still running, and a PySpark application
 from collections.abc import Iterable
 from pathlib import Path
 
-from sparkd.core.recovery import recover
+from sparkd.core.recovery import recover_cluster_state
 from sparkd.core.values import Now, Policy, StoredRecord
 
 STORED = Path(__file__).resolve().parent / "fixtures" / "stored-2"
@@ -14,7 +14,7 @@ STORED = Path(__file__).resolve().parent / "fixtures" / "stored-2"
 
 def check(records: Iterable[StoredRecord]) -> None:
     """Check that a master recovers the complete cluster from these records."""
-    state = recover(Policy(), records, Now(wall_ms=1_800_000_000_000, boot_s=1000.0))
+    state = recover_cluster_state(Policy(), records, Now(wall_ms=1_800_000_000_000, boot_s=1000.0))
     assert not state.unreadable
     drivers = [*state.completed_drivers.values(), *state.drivers.values()]
     states = [(driver.number, driver.state.value, driver.exit_code) for driver in drivers]

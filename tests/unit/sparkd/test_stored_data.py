@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import 
 from sparkd.coordination import backup, backup_io
 from sparkd.coordination.filesystem.engine import FilesystemEngine
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine
-from sparkd.core.recovery import recover
+from sparkd.core.recovery import recover_cluster_state
 from sparkd.core.values import Now, Policy, ProcessRef, StoredRecord
 from sparkd.http import saved_logs
 from sparkd.settings import RecoverySettings
@@ -66,7 +66,7 @@ async def load_as_leader(engine: FilesystemEngine | ZookeeperEngine) -> tuple[st
 
 def check_cluster(records: Iterable[StoredRecord], fixture: Path) -> None:
     """Check that a master recovers everything that scripts/record-stored-data submits."""
-    state = recover(Policy(), records, Now(wall_ms=1_800_000_000_000, boot_s=1000.0))
+    state = recover_cluster_state(Policy(), records, Now(wall_ms=1_800_000_000_000, boot_s=1000.0))
     assert not state.unreadable
     drivers = sorted([*state.completed_drivers.values(), *state.drivers.values()], key=lambda driver: driver.number)
     assert [(driver.description.name, driver.state.value, driver.exit_code, driver.request_id) for driver in drivers] == [
@@ -101,7 +101,7 @@ async def test_a_recovery_directory_opens(fixture: Path, tmp_path: Path) -> None
     cluster_id, records = await load_as_leader(FilesystemEngine(RecoverySettings(mode="FILESYSTEM", directory=tmp_path)))
     assert cluster_id == json.loads(files["cluster"])["cluster_id"]
     check_cluster(records, fixture)
-    saved_stderr = [saved_logs.read(path, "stderr", 0, 1000).text for path in tmp_path.glob("uploads/*")]
+    saved_stderr = [saved_logs.read_log_slice(path, "stderr", 0, 1000).text for path in tmp_path.glob("uploads/*")]
     assert saved_stderr == ([b"error\n"] if release_of(fixture) >= (0, 4) else [])
 
 
@@ -120,7 +120,7 @@ async def test_a_store_in_zookeeper_opens(fixture: Path, tmp_path: Path, monkeyp
 
 @each_fixture("backup")
 def test_a_backup_has_its_secrets(fixture: Path) -> None:
-    saved, _ = backup_file.verify(read_fixture(fixture)["backup.json"])
+    saved, _ = backup_file.verify_backup(read_fixture(fixture)["backup.json"])
     names = ["cluster", "rest", "zookeeper"]
     if release_of(fixture) >= (0, 2):
         names += ["spark", "admin", "web_ca", "zookeeper_ca"]
@@ -135,7 +135,7 @@ async def test_the_records_of_a_backup_are_restored(fixture: Path, tmp_path: Pat
     """The field `records` is the unchanged output of `sparkd records export`."""
     exported = backup.decode(backup_file.decode(read_fixture(fixture)["backup.json"]).records.encode())
     settings = RecoverySettings(mode="FILESYSTEM", directory=tmp_path)
-    backup_io.write(settings, exported, untouched=True)
+    backup_io.restore_backup_to_store(settings, exported, untouched=True)
     cluster_id, records = await load_as_leader(FilesystemEngine(settings))
     assert cluster_id == exported.cluster_id
     check_cluster(records, fixture)
@@ -160,7 +160,7 @@ async def test_a_worker_continues_after_a_reboot(fixture: Path, tmp_path: Path, 
 
             assert (await master.registered()).worker.id == state["worker_id"]
             assert (await master.report("FAILED", unreported)).exit_code == 4
-            reports = [worker._pool.current(ref) for ref in (finished, failed)]
+            reports = [worker._pool.latest_report(ref) for ref in (finished, failed)]
             assert [(report.state, report.exit_code) for report in reports] == [("FINISHED", 0), ("FAILED", 3)]
             assert (log(finished, "stdout"), log(failed, "stderr")) == ("result\n", "error\n")
             await until(lambda: log(running, "stdout") == "grüezi\ngrüezi\n", "the supervised driver runs again")

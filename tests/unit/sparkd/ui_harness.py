@@ -66,7 +66,7 @@ class FakeStderr:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.tails: dict[str, Tail] = {}
         self.queried: list[str] = []
-        monkeypatch.setattr("sparkd.http.ui.failure_causes.stderr_tail", self._fetch)
+        monkeypatch.setattr("sparkd.http.ui.failure_causes.fetch_stderr_tail", self._fetch)
 
     async def _fetch(self, _: object, driver: Driver) -> Tail:
         self.queried.append(driver.id)
@@ -90,7 +90,7 @@ class UiHarness:
 
     def handle(self, event: events.Event) -> Outcome:
         """Pass an event to the core, simulate the workers' reports for its effects, and return the event's outcome."""
-        outcome = self.cluster.handle(event, self.now)
+        outcome = self.cluster.handle_event(event, self.now)
         for effect in outcome.effects:
             if isinstance(effect, LaunchDriver):
                 description = effect.description
@@ -171,7 +171,9 @@ class UiHarness:
         for _ in range(times):
             self._seq += 1
             self.wall_ms += 1000
-            report = ProcessReport(driver.ref, "RUNNING", *driver.shape, self._seq, self.wall_ms, runs=driver.runs + 1)
+            report = ProcessReport(
+                driver.process_ref, "RUNNING", *driver.cores_and_memory_mb, self._seq, self.wall_ms, runs=driver.runs + 1
+            )
             self.handle(events.ProcessChanged(driver.worker_id, report))
 
     def end(self, driver_id: str, state: str, code: int | None, message: str = "") -> None:
@@ -179,7 +181,7 @@ class UiHarness:
         driver = self.cluster.drivers[driver_id]
         self._seq += 1
         report = ProcessReport(
-            driver.ref,
+            driver.process_ref,
             state,
             driver.description.cores,
             driver.description.memory_mb,
@@ -217,7 +219,7 @@ class FakeMaster(http_fakes.FakeMaster):
     def epoch(self) -> Epoch | None:
         return Epoch("3f1c9a52-7d1e-4d9b-8a80-31a3ec1f3e77", 8589934611)
 
-    def since_ms(self) -> int:
+    def status_since_ms(self) -> int:
         return self.since or self.harness.wall_ms
 
     def masters(self) -> Sequence[MasterAddress]:
@@ -226,7 +228,7 @@ class FakeMaster(http_fakes.FakeMaster):
     def cluster(self) -> Cluster | None:
         return self.harness.cluster if self.reported_status is MasterStatus.ALIVE else None
 
-    def coordination(self) -> Mapping[str, object]:
+    def coordination_status(self) -> Mapping[str, object]:
         return {
             "engine": "ZOOKEEPER",
             "connected": True,
@@ -243,10 +245,10 @@ class FakeMaster(http_fakes.FakeMaster):
             "masters": ["spark://spark82:7077"],
         }
 
-    def version(self) -> int:
+    def state_version(self) -> int:
         return self.harness.version
 
-    async def changed(self, since: int, timeout_s: float) -> int:
+    async def wait_for_change(self, since: int, timeout_s: float) -> int:
         return await self.harness.changed(since, timeout_s)
 
     async def kill_driver(self, driver_id: str, give_up: bool = False) -> Answer:
@@ -290,10 +292,10 @@ class FakeWorker(http_fakes.FakeWorker):
     def address(self) -> tuple[str, int]:
         return ("spark84", 41000)
 
-    def figures(self) -> Mapping[str, float]:
+    def metric_values(self) -> Mapping[str, float]:
         return {}
 
-    def version(self) -> int:
+    def state_version(self) -> int:
         return 1
 
     def leader(self) -> MasterAddress | None:
@@ -302,28 +304,28 @@ class FakeWorker(http_fakes.FakeWorker):
     def epoch(self) -> Epoch | None:
         return Epoch("3f1c9a52", 8589934611)
 
-    def running(self) -> Sequence[ProcessReport]:
+    def running_processes(self) -> Sequence[ProcessReport]:
         now = self.now_ms
         return [
             ProcessReport(ProcessRef("driver", "driver-20261121093000-0007", 2), "RUNNING", 1, 1024, 3, now - 95_000, runs=4),
             ProcessReport(ProcessRef("executor", "app-20261121093500-0001", 0), "RUNNING", 2, 2048, 4, now - 700_000, usage=USAGE),
         ]
 
-    def finished(self) -> Sequence[ProcessReport]:
+    def finished_processes(self) -> Sequence[ProcessReport]:
         now = self.now_ms
         ref = ProcessRef("driver", "driver-20261121093000-0003", 1)
         return [ProcessReport(ref, "FAILED", 1, 1024, 2, now - 9_000_000, now - 8_000_000, -9, "killed from outside")]
 
-    def used(self) -> tuple[int, int]:
+    def used_cores_and_memory(self) -> tuple[int, int]:
         return (3, 3072)
 
     def journal_backlog(self) -> int:
         return 0
 
-    def problems(self) -> Sequence[str]:
+    def operator_warnings(self) -> Sequence[str]:
         return ["The disk is full."] if self.reported_status != "ALIVE" else []
 
-    def description(self, owner: str) -> Mapping[str, str]:
+    def job_name_and_command(self, owner: str) -> Mapping[str, str]:
         return {
             "name": "nightly import",
             "command": "python3 import.py --password hunter2 --day 2026-11-20",
@@ -331,7 +333,9 @@ class FakeWorker(http_fakes.FakeWorker):
         }
 
     def read_log(self, owner: str, number: int, name: str, offset: int | None, length: int) -> LogSlice:
-        if (owner, number) not in {(report.ref.owner, report.ref.number) for report in (*self.running(), *self.finished())}:
+        if (owner, number) not in {
+            (report.ref.owner, report.ref.number) for report in (*self.running_processes(), *self.finished_processes())
+        }:
             raise KeyError(owner)
         log = self.log if name == "stdout" else b""
         begin = max(0, len(log) - length) if offset is None else min(offset, len(log))

@@ -16,7 +16,7 @@ from project import ROOT
 
 from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.values import DriverDescription, Epoch, ProcessRef, ProcessReport
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.files import Lock, WorkDirError
 from sparkd.rpc import control
 from sparkd.rpc import messages as wire
@@ -139,7 +139,7 @@ async def working(given: WorkerSettings, how: str = "stop") -> AsyncIterator[Wor
         await until(lambda: worker.worker_id() or task.done(), "worker runs")
         yield worker
     finally:
-        worker._finish(how)
+        worker._request_shutdown(how)
         assert await task == 0
 
 
@@ -167,7 +167,7 @@ class Separate:
 
     def _let_go(self) -> bool:
         try:
-            Lock(where(self.work_dir)).release()
+            Lock(find_layout(self.work_dir)).release_lock()
         except WorkDirError:
             return False
         return True

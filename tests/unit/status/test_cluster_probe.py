@@ -40,44 +40,44 @@ def test_the_daemon_implementation_of_a_unit() -> None:
 
 def test_unresponsive_services_are_reported_without_failing() -> None:
     for answer in (
-        cluster_probe.ask_master("127.0.0.1", 9, 0.5),
-        cluster_probe.ask_worker("127.0.0.1", 9, 0.5),
-        cluster_probe.ask_zookeeper("127.0.0.1", 9, 0.5),
+        cluster_probe.query_master("127.0.0.1", 9, 0.5),
+        cluster_probe.query_worker("127.0.0.1", 9, 0.5),
+        cluster_probe.query_zookeeper("127.0.0.1", 9, 0.5),
     ):
         assert answer["error"]
 
 
 def test_the_event_log_directory_is_probed(tmp_path: Path) -> None:
     defaults, mark = tmp_path / "spark-defaults.conf", tmp_path / "mark"
-    assert cluster_probe.ask_event_log(str(mark), str(defaults), 5) == {"here": False, "on": False}
+    assert cluster_probe.check_event_logging(str(mark), str(defaults), 5) == {"here": False, "on": False}
     defaults.write_text("spark.master spark://a:7077\nspark.eventLog.enabled true\n")
     mark.touch()
-    assert cluster_probe.ask_event_log(str(mark), str(defaults), 5) == {"here": True, "on": True}
+    assert cluster_probe.check_event_logging(str(mark), str(defaults), 5) == {"here": True, "on": True}
 
 
 def test_disabled_event_logs_are_not_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The same applies if spark-defaults.conf contains secrets and only Spark's group can read it."""
     defaults = tmp_path / "spark-defaults.conf"
     defaults.write_text("spark.eventLog.enabled false\n")
-    assert cluster_probe.ask_event_log(str(defaults), str(defaults), 5) is None
+    assert cluster_probe.check_event_logging(str(defaults), str(defaults), 5) is None
 
     def refuse(*_: object, **__: object) -> str:
         raise PermissionError
 
     monkeypatch.setattr(Path, "read_text", refuse)
-    assert cluster_probe.ask_event_log(str(defaults), str(defaults), 5) is None
+    assert cluster_probe.check_event_logging(str(defaults), str(defaults), 5) is None
 
 
 def test_a_unit_is_outdated_if_a_file_that_it_names_has_changed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     settings, other = tmp_path / "settings", tmp_path / "other"
     settings.write_text("old")
-    stamp = f"{unit.digest(str(settings))}  {settings}\n{'0' * 64}  {other}\n"
+    stamp = f"{unit.file_sha256(str(settings))}  {settings}\n{'0' * 64}  {other}\n"
     other.write_text("not named in the unit")
     files = {"/run/a/started-with": stamp, "/etc/systemd/system/a.service": f"ExecStartPre=sha256sum {settings}"}
-    monkeypatch.setattr(unit, "text_or_empty", lambda path: files.get(path, ""))
-    assert not unit.is_outdated("a.service") and not unit.is_outdated("b.service")
+    monkeypatch.setattr(unit, "read_text_or_empty", lambda path: files.get(path, ""))
+    assert not unit.has_outdated_config("a.service") and not unit.has_outdated_config("b.service")
     settings.write_text("new")
-    assert unit.is_outdated("a.service")
+    assert unit.has_outdated_config("a.service")
 
 
 def test_an_updated_or_removed_java_is_reported_apart_from_the_configuration(tmp_path, monkeypatch):
@@ -86,11 +86,11 @@ def test_an_updated_or_removed_java_is_reported_apart_from_the_configuration(tmp
     java = tmp_path / "bin/java"
     java.parent.mkdir()
     java.symlink_to(program)
-    files = {"/run/a/started-with": f"{unit.digest(str(java))}  {java}\n", "/etc/systemd/system/a.service": f"sha256sum {java}"}
-    monkeypatch.setattr(unit, "text_or_empty", lambda path: files.get(path, ""))
+    files = {"/run/a/started-with": f"{unit.file_sha256(str(java))}  {java}\n", "/etc/systemd/system/a.service": f"sha256sum {java}"}
+    monkeypatch.setattr(unit, "read_text_or_empty", lambda path: files.get(path, ""))
     assert not unit.has_replaced_java("a.service")
     program.write_text("new")
-    assert unit.has_replaced_java("a.service") and not unit.is_outdated("a.service")
+    assert unit.has_replaced_java("a.service") and not unit.has_outdated_config("a.service")
     program.unlink()
     assert unit.has_replaced_java("a.service")
 

@@ -46,7 +46,7 @@ class Network:
             "address": host,
             "ports": {"master": 7077},
             "network": {"addresses": [ADDRESSES[host]], "names": names, "listeners": listeners},
-            "connections": network_ports.status_request(GROUPS, VARIABLES.get),
+            "connections": network_ports.required_ports_for_status(GROUPS, VARIABLES.get),
             "units": dict.fromkeys(UNITS, RUNNING),
             "master": master(self.master_status(host), tuple(ADDRESSES)),
             "worker": own_worker(host),
@@ -60,7 +60,9 @@ class Network:
 
     def status(self, **changes):
         variables = {"hostvars": self, "ansible_play_hosts": list(ADDRESSES)}
-        second_round = status_connections.evaluate(variables, status_connections.evaluate(variables, "").failed)
+        second_round = status_connections.evaluate_connection_tests(
+            variables, status_connections.evaluate_connection_tests(variables, "").failed
+        )
         hosts = [status_rules.Host(host, GROUPS, self.probe(host) | changes.get(host, {})) for host in ADDRESSES]
         return status_rules.evaluate_health(SHARED, hosts, 0, second_round.connections, second_round.firewall_fix)
 
@@ -78,7 +80,7 @@ class Network:
             status=self.master_status(host),
             election=JOINED,
             workers=[ListedWorker(f"worker-{peer}", peer, "ALIVE") for peer in ADDRESSES],
-            metrics=health_metrics.parse(serving),
+            metrics=health_metrics.parse_health_metrics(serving),
             connections=connections,
         )
 

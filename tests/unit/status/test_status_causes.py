@@ -5,10 +5,10 @@ import json
 import pytest
 from status_samples import GROUPS, SHARED, codes, master, probes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import error_lines
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import last_failure_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
-from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import is_restarting
+from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import is_in_restart_loop
 
 RUNNING = {"load": "loaded", "active": "active", "sub": "running"}
 STOPPED = {"load": "loaded", "active": "inactive", "sub": "dead"}
@@ -159,7 +159,7 @@ def test_another_address_in_the_inventory_is_a_warning_if_site_would_write_it(ss
 def test_only_recent_and_repeated_restarts_count(restarts, state, started_s, expected):
     active, sub = state.split("/")
     values = {"NRestarts": str(restarts), "ActiveState": active, "SubState": sub, "ExecMainStartTimestampMonotonic": f"{started_s}000000"}
-    assert is_restarting(values, now_s=1000) == expected
+    assert is_in_restart_loop(values, now_s=1000) == expected
 
 
 EXIT = "x.service: Main process exited, code=exited, status=1/FAILURE"
@@ -181,11 +181,11 @@ EXIT = "x.service: Main process exited, code=exited, status=1/FAILURE"
 def test_the_error_comes_from_the_latest_start_that_failed(lines, expected):
     starts = {"older": ["ERROR another cause", EXIT], "failed": lines, "current": ["INFO starting"]}
     entries = [{"__REALTIME_TIMESTAMP": "1", "INVOCATION_ID": start, "MESSAGE": line} for start in starts for line in starts[start]]
-    assert error_lines("\n".join(map(json.dumps, entries))) == expected
+    assert last_failure_lines("\n".join(map(json.dumps, entries))) == expected
 
 
 def test_the_error_is_the_last_before_the_exit_and_has_its_root_cause():
     final = ["ERROR Unable to load database", "java.io.IOException: failed", "Caused by: java.nio.file.AccessDeniedException: log.1"]
     lines = [(0, "ERROR an earlier problem"), *((60, line) for line in (*final, EXIT))]
     entries = [{"__REALTIME_TIMESTAMP": str(time_s * 10**6), "INVOCATION_ID": "a", "MESSAGE": line} for time_s, line in lines]
-    assert error_lines("\n".join(map(json.dumps, entries))) == final
+    assert last_failure_lines("\n".join(map(json.dumps, entries))) == final

@@ -8,9 +8,12 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.filter.status_peers import status_peers
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import listeners
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import loopback_reason, quorum_ports
+from ansible_collections.spark_ha.standalone.plugins.filter.status_peers import peer_endpoints_to_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import listening_addresses_by_port
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
+    describe_loopback_only_binding,
+    parse_quorum_ports,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
@@ -94,9 +97,9 @@ def test_the_number_of_lookups_is_linear() -> None:
     workers = [f"w{number}" for number in range(50)]
     groups = {"spark_masters": ["m1", "m2"], "zookeeper": ["z"], "spark_workers": workers}
     hostvars: dict[str, Any] = {name: {} for names in groups.values() for name in names} | {"m2": {"cluster_address": "other"}}
-    assert status_peers(["spark_workers"], groups, hostvars, True) == "m1:8080,other:8080"
-    assert status_peers(["zookeeper"], groups, hostvars, True) == "z:2181"
-    assert len(status_peers(["spark_masters"], groups, hostvars, False).split(",")) == 52
+    assert peer_endpoints_to_probe(["spark_workers"], groups, hostvars, True) == "m1:8080,other:8080"
+    assert peer_endpoints_to_probe(["zookeeper"], groups, hostvars, True) == "z:2181"
+    assert len(peer_endpoints_to_probe(["spark_masters"], groups, hostvars, False).split(",")) == 52
 
 
 def test_different_pythons_are_only_a_warning() -> None:
@@ -137,7 +140,7 @@ def test_a_running_service_that_is_disabled_is_a_problem() -> None:
 
 def test_listeners_are_read_from_the_kernel() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
-        assert "127.0.0.1" in listeners()[server.getsockname()[1]]
+        assert "127.0.0.1" in listening_addresses_by_port()[server.getsockname()[1]]
 
 
 def test_a_hanging_lookup_does_not_block_the_probe() -> None:
@@ -157,7 +160,9 @@ def test_names_with_changed_lines_are_also_resolved(monkeypatch: pytest.MonkeyPa
 
 
 def test_a_daemon_on_loopback_is_restarted_once_its_name_is_repaired() -> None:
-    assert loopback_reason("a", {"10.0.0.1"}, {"127.0.1.1", "::"}) == "it listens on 127.0.1.1, but a now resolves to 10.0.0.1"
-    assert not loopback_reason("a", {"127.0.1.1"}, {"127.0.1.1"})
-    assert not loopback_reason("a", {"10.0.0.1"}, {"127.0.0.1", "10.0.0.1"})
-    assert quorum_ports("server.1=aa:1:2\nserver.2=a:2888:3888\n", "a") == [2888, 3888]
+    assert (
+        describe_loopback_only_binding("a", {"10.0.0.1"}, {"127.0.1.1", "::"}) == "it listens on 127.0.1.1, but a now resolves to 10.0.0.1"
+    )
+    assert not describe_loopback_only_binding("a", {"127.0.1.1"}, {"127.0.1.1"})
+    assert not describe_loopback_only_binding("a", {"10.0.0.1"}, {"127.0.0.1", "10.0.0.1"})
+    assert parse_quorum_ports("server.1=aa:1:2\nserver.2=a:2888:3888\n", "a") == [2888, 3888]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import MAX_LINE_LENGTH, Masker, secrets_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import MAX_LINE_LENGTH, Masker, find_secrets_in_file
 
 
 @pytest.mark.parametrize(
@@ -27,16 +27,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.support.maskin
     ids=lambda value: value[-20:],
 )
 def test_a_secret_is_masked(known: str, text: str) -> None:
-    masked = Masker([known]).text(f"before\n{text}\nafter")
+    masked = Masker([known]).mask_text(f"before\n{text}\nafter")
     assert "hidden" not in masked and masked.startswith("before\n") and masked.endswith("\nafter")
 
 
 def test_a_short_secret_does_not_damage_other_words() -> None:
-    assert Masker(["lead"]).text("event=leader lead") == "event=leader ***"
+    assert Masker(["lead"]).mask_text("event=leader lead") == "event=leader ***"
 
 
 def test_a_private_file_has_secrets_but_no_names_or_certificates() -> None:
     hashed, certificate = "$2b$" + "x" * 56, f"-----BEGIN CERTIFICATE-----\n{'A' * 64}\n-----END CERTIFICATE-----\n"
-    assert secrets_of("users", f"admin:{hashed}:operator\nada:{hashed}:viewer\n", private=True) == {hashed}
-    assert secrets_of("admin.password", "a b\n", private=True) == {"a b"}
-    assert secrets_of("ca.pem", certificate, private=True) == set()
+    assert find_secrets_in_file("users", f"admin:{hashed}:operator\nada:{hashed}:viewer\n", private=True) == {hashed}
+    assert find_secrets_in_file("admin.password", "a b\n", private=True) == {"a b"}
+    assert find_secrets_in_file("ca.pem", certificate, private=True) == set()

@@ -6,7 +6,7 @@ from inventories import LAB, LINES, inventory, one
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model, rules, table_catalog
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
-from sparkd.config.portability import portable
+from sparkd.config.portability import select_portable_defaults
 
 WITH_CONNECT = {**LAB, "spark_connect": ["edge"]}
 WAREHOUSE = {"spark_daemons": "sparkd", "spark_warehouse_dir": "/mnt/tables"}
@@ -53,7 +53,7 @@ def test_the_options_reach_the_driver(given, expected):
     ("warehouse", "is_shared", "expected"), [("/mnt/tables", True, "/mnt/tables"), ("/mnt/tables", False, None), ("s3a://b/t", True, None)]
 )
 def test_only_a_mounted_warehouse_is_shared_and_only_on_request(warehouse, is_shared, expected):
-    properties = settings.sharing_properties({"spark_warehouse_dir": warehouse, "spark_share_tables": is_shared})
+    properties = settings.table_sharing_properties({"spark_warehouse_dir": warehouse, "spark_share_tables": is_shared})
     assert properties.get(settings.SHARED_WAREHOUSE_KEY) == expected
 
 
@@ -71,7 +71,7 @@ def test_only_a_mounted_warehouse_is_shared_and_only_on_request(warehouse, is_sh
     ],
 )
 def test_a_password_in_the_url_is_rejected_and_not_shown(url):
-    problem = one(rules.check(inventory(LAB, CATALOG | {"spark_catalog_url": url})))
+    problem = one(rules.run_inventory_checks(inventory(LAB, CATALOG | {"spark_catalog_url": url})))
     assert (problem.variable, problem.value) == ("spark_catalog_url", model.NOT_SHOWN)
     assert "spark_catalog_password" in problem.fix
 
@@ -80,7 +80,7 @@ def test_a_password_in_the_url_is_rejected_and_not_shown(url):
     "url", ["db/metastore", "mysql://db/metastore", "postgresql://db", "postgresql:///metastore", "postgresql://db:99999/metastore", "no"]
 )
 def test_another_url_is_rejected(url):
-    problem = one(rules.check(inventory(LAB, CATALOG | {"spark_catalog_url": url})))
+    problem = one(rules.run_inventory_checks(inventory(LAB, CATALOG | {"spark_catalog_url": url})))
     assert (problem.variable, problem.warning) == ("spark_catalog_url", False)
 
 
@@ -94,13 +94,13 @@ def test_another_url_is_rejected(url):
     ],
 )
 def test_preflight_names_a_missing_or_conflicting_setting(change, variable, warning):
-    problem = one(rules.check(inventory(LAB, CATALOG | change)))
+    problem = one(rules.run_inventory_checks(inventory(LAB, CATALOG | change)))
     assert (problem.variable, problem.warning) == (variable, warning)
 
 
 @pytest.mark.parametrize(("groups", "warning"), [(LAB, True), (WITH_CONNECT, False)])
 def test_a_warehouse_without_a_catalog_fails_with_connect_servers(groups, warning):
-    problem = one(rules.check(inventory(groups, WAREHOUSE)))
+    problem = one(rules.run_inventory_checks(inventory(groups, WAREHOUSE)))
     assert (problem.variable, problem.warning) == ("spark_catalog_url", warning)
     assert "replaces all earlier rows" in problem.problem
 
@@ -118,7 +118,7 @@ def test_a_warehouse_without_a_catalog_fails_with_connect_servers(groups, warnin
 )
 def test_delta_lake_with_a_warehouse_needs_a_catalog_or_an_explicit_choice(delta):
     def problems(variables):
-        return [(problem.variable, problem.warning) for problem in table_catalog.check(inventory(LAB, delta | variables))]
+        return [(problem.variable, problem.warning) for problem in table_catalog.check_catalog_settings(inventory(LAB, delta | variables))]
 
     assert problems(WAREHOUSE) == [("spark_catalog_url", False)]
     assert problems(WAREHOUSE | {"spark_catalog_url": "none"}) == []
@@ -129,7 +129,7 @@ def test_delta_lake_with_a_warehouse_needs_a_catalog_or_an_explicit_choice(delta
 
 def test_a_name_that_only_resembles_delta_lake_keeps_the_warning():
     variables = {"spark_connectors": ["io.delta:delta-sharing-client_2.13:1.3.0"], "spark_defaults": {"spark.app.name": "delta"}}
-    assert one(list(table_catalog.check(inventory(LAB, WAREHOUSE | variables)))).warning
+    assert one(list(table_catalog.check_catalog_settings(inventory(LAB, WAREHOUSE | variables)))).warning
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_a_name_that_only_resembles_delta_lake_keeps_the_warning():
     ],
 )
 def test_any_lasting_catalog_or_an_explicit_choice_passes(choice):
-    assert rules.check(inventory(WITH_CONNECT, WAREHOUSE | choice)) == []
+    assert rules.run_inventory_checks(inventory(WITH_CONNECT, WAREHOUSE | choice)) == []
 
 
 @pytest.mark.parametrize(
@@ -153,13 +153,15 @@ def test_any_lasting_catalog_or_an_explicit_choice_passes(choice):
     [{settings.IMPLEMENTATION_KEY: "hive"}, {"spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog"}],
 )
 def test_a_catalog_in_the_drivers_directory_or_memory_does_not_count(properties):
-    assert one(rules.check(inventory(WITH_CONNECT, WAREHOUSE | {"spark_defaults": properties}))).variable == "spark_catalog_url"
+    assert (
+        one(rules.run_inventory_checks(inventory(WITH_CONNECT, WAREHOUSE | {"spark_defaults": properties}))).variable == "spark_catalog_url"
+    )
 
 
 def test_no_property_of_the_catalog_is_copied_to_clients():
-    properties = settings.properties(CATALOG)
+    properties = settings.catalog_properties(CATALOG)
     assert properties[settings.PASSWORD_KEY] == "canary"
-    assert portable(properties) == {}
+    assert select_portable_defaults(properties) == {}
 
 
 @pytest.mark.parametrize(
@@ -173,4 +175,4 @@ def test_no_property_of_the_catalog_is_copied_to_clients():
     ],
 )
 def test_the_needed_connectors_are_added(variables, expected):
-    assert connectors.of_version({"spark_version": "4.1.4", "cluster_spark_lines": LINES} | variables) == expected
+    assert connectors.connectors_for_version({"spark_version": "4.1.4", "cluster_spark_lines": LINES} | variables) == expected

@@ -4,7 +4,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog 
 
 
 def test_only_an_existing_table_without_its_constraint_needs_one():
-    missing = constraints.find_missing(["DBS", "UNIQUE_DATABASE", "TBLS"])
+    missing = constraints.find_missing_constraints(["DBS", "UNIQUE_DATABASE", "TBLS"])
     assert [constraint.name for constraint in missing] == ["UNIQUETABLE"]
 
 

@@ -76,10 +76,10 @@ def test_a_quote_in_the_location_is_escaped(tmp_path):
 
 def test_an_unreadable_directory_is_named_and_hides_no_other_table(tmp_path):
     class PartlyClosed(MountedStorage):
-        def entries(self, path):
+        def list_directory(self, path):
             if "closed" in path.removeprefix(str(tmp_path)):
                 raise PermissionError(13, "Permission denied")
-            return super().entries(path)
+            return super().list_directory(path)
 
     lines = statements(tmp_path, ["closed/part-0.orc", "closed.db/a/part-0.orc", "open/part-0.orc"], storage=PartlyClosed())
     assert lines[1:] == [

@@ -16,7 +16,7 @@ from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import ssh_files, user_files
 from ansible_collections.spark_ha.standalone.plugins.modules import ssh_user_key
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import upload_directory
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import prepare_upload_directory
 
 NOBODY = pwd.getpwnam("nobody")
 #: Gives the account "nobody" the home in argv[1], and uses that home as the modules do.
@@ -32,7 +32,7 @@ from ansible_collections.spark_ha.standalone.plugins.modules import ssh_user_key
 root, nobody = Path(sys.argv[1]), pwd.getpwnam("nobody")
 with_home = lambda home: lambda name: pwd.struct_passwd((*nobody[:5], home, "/bin/sh"))
 variables = {"spark_user": "nobody", "spark_group": "nogroup", "spark_home": "/opt/spark/current", "spark_user_home": "/nfs/new"}
-request = {"spark": claims.spark(variables.get, [])}
+request = {"spark": claims.build_spark_claims(variables.get, [])}
 
 pwd.getpwnam = Mock(side_effect=KeyError)
 assert [item.kind for item in Survey(Host(root), request).conflicts] == ["new home"]
@@ -40,7 +40,7 @@ assert [item.kind for item in Survey(Host(root), request).conflicts] == ["new ho
 pwd.getpwnam = with_home("/nfs/spark")
 survey = Survey(Host(root), request)
 assert [item.kind for item in survey.conflicts] == ["profile"]
-takeover.replace(survey, "stamp")
+takeover.replace_foreign_files(survey, "stamp")
 assert not Survey(Host(root), request).conflicts
 
 pwd.getpwnam = with_home(f"{root}/nfs/spark")
@@ -80,7 +80,7 @@ def test_an_upload_avoids_a_temporary_directory_that_root_cannot_enter() -> None
         action._connection._shell = Mock(tmpdir=None, set_option=options.__setitem__)
         action._make_tmp_path = lambda options=options: options["remote_tmp"]
         action._low_level_execute_command.return_value = {"rc": code}
-        assert upload_directory(action) == expected
+        assert prepare_upload_directory(action) == expected
 
 
 @pytest.mark.usefixtures("ssh_keygen")
@@ -95,12 +95,12 @@ def test_the_first_key_in_a_shared_home_is_kept(tmp_path: Path) -> None:
 
 def test_hosts_that_share_a_home_write_the_same_known_hosts() -> None:
     peers = [ssh_files.Peer(host, (host,), 22, key, (f"ssh-ed25519 {host}",)) for host, key in (("a", "k 1"), ("b", "k 1"), ("c", "k 2"))]
-    text = ssh_files.known_hosts("", peers, "a")
-    assert text == ssh_files.known_hosts("", peers, "b")
+    text = ssh_files.render_known_hosts("", peers, "a")
+    assert text == ssh_files.render_known_hosts("", peers, "b")
     assert [line[0] for line in text.splitlines() if "localhost" in line] == ["a", "b"]
-    assert ssh_files.known_hosts(text, [ssh_files.Peer("a", ("a",), 22, "", ()), *peers[1:]], "b") == text
+    assert ssh_files.render_known_hosts(text, [ssh_files.Peer("a", ("a",), 22, "", ()), *peers[1:]], "b") == text
 
 
 def test_a_file_that_another_host_replaces_is_read_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(user_files.untrusted_files, "read_bytes", Mock(side_effect=[OSError(errno.ESTALE, "stale"), b"new"]))
-    assert user_files.read(tmp_path / "known_hosts") == "new"
+    assert user_files.read_user_file(tmp_path / "known_hosts") == "new"

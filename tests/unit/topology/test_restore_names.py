@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import boot_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import Entry, addresses_by_name, render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import Entry, addresses_by_name, render_hosts_file
 
 ENTRIES = [Entry("10.0.0.1", ("a",)), Entry("10.0.0.2", ("b",))]
 DEBIAN = "127.0.1.1 a.example.org a\n127.0.0.1 localhost\n::1 localhost ip6-localhost\n"
@@ -44,8 +44,8 @@ def manage_localhost(address: str, text: str) -> str:
 )
 def test_names_are_restored_at_each_boot(tmp_path: Path, original: str, cloud_init: Callable[[str], str]) -> None:
     hosts, script, saved = tmp_path / "hosts", tmp_path / "script.py", tmp_path / "saved.json"
-    hosts.write_text(render(original, ENTRIES, ["a"]))
-    files = boot_files.contents(str(hosts), hosts.read_text(), ["a"], sys.executable)
+    hosts.write_text(render_hosts_file(original, ENTRIES, ["a"]))
+    files = boot_files.build_boot_file_contents(str(hosts), hosts.read_text(), ["a"], sys.executable)
     script.write_text(files[boot_files.SCRIPT])
     saved.write_text(files[boot_files.SAVED])
     sizes = []
@@ -56,6 +56,6 @@ def test_names_are_restored_at_each_boot(tmp_path: Path, original: str, cloud_in
         names = addresses_by_name(text.splitlines())
         assert (names["a"], names["a.example.org"], names["b"]) == (["10.0.0.1"], ["10.0.0.1"], ["10.0.0.2"])
         assert "127.0.0.1" in names["localhost"]
-        assert render(text, ENTRIES, ["a"]) == text, "site.yml would report a change after a reboot"
+        assert render_hosts_file(text, ENTRIES, ["a"]) == text, "site.yml would report a change after a reboot"
         sizes.append(len(text.splitlines()))
     assert sizes[1] == sizes[2], "the file grows with each boot"

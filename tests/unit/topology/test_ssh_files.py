@@ -11,12 +11,12 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_peers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import (
     Peer,
-    authorized_keys,
-    client_config,
-    explain,
-    forget_host_key,
-    in_one_line,
-    known_hosts,
+    condense_ssh_output,
+    explain_ssh_failure,
+    host_key_removal_command,
+    render_authorized_keys,
+    render_client_config,
+    render_known_hosts,
 )
 
 A = Peer("a", ("a", "10.0.0.1"), 22, "ssh-ed25519 KEYA spark@a", ("ssh-ed25519 HOSTA", "ssh-rsa HOSTA2"))
@@ -26,21 +26,21 @@ KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGV5a2V5a2V5a2V5a2V5a2V5a2V5a2V5a2V5a
 
 
 def test_keys_of_all_peers_are_authorised_and_the_users_own_stay() -> None:
-    text = authorized_keys(MINE, [A, B])
+    text = render_authorized_keys(MINE, [A, B])
     assert text == f"{MINE}# BEGIN spark-ha\nssh-ed25519 KEYA spark-ha:a\nssh-ed25519 KEYB spark-ha:b\n# END spark-ha\n"
-    assert authorized_keys(text, [A, B]) == text
+    assert render_authorized_keys(text, [A, B]) == text
 
 
 def test_keys_of_removed_hosts_are_deleted_and_keys_of_unreached_hosts_are_kept() -> None:
-    text = authorized_keys(MINE, [A, B])
-    assert "KEYB" not in authorized_keys(text, [A])
-    assert authorized_keys(text, [A, replace(B, key="")]) == text
-    assert authorized_keys(text, []) == MINE
-    assert authorized_keys("", []) == ""
+    text = render_authorized_keys(MINE, [A, B])
+    assert "KEYB" not in render_authorized_keys(text, [A])
+    assert render_authorized_keys(text, [A, replace(B, key="")]) == text
+    assert render_authorized_keys(text, []) == MINE
+    assert render_authorized_keys("", []) == ""
 
 
 def test_known_hosts_by_name_and_address_and_port() -> None:
-    text = known_hosts("", [A, B], "a")
+    text = render_known_hosts("", [A, B], "a")
     assert text.splitlines() == [
         "# BEGIN spark-ha",
         "a,10.0.0.1,localhost,127.0.0.1,::1 ssh-ed25519 HOSTA spark-ha:a",
@@ -48,21 +48,21 @@ def test_known_hosts_by_name_and_address_and_port() -> None:
         "[b]:2222,[10.0.0.2]:2222 ssh-ed25519 HOSTB spark-ha:b",
         "# END spark-ha",
     ]
-    assert known_hosts(text, [A, replace(B, host_keys=())], "a") == text
-    assert "HOSTB" not in known_hosts(text, [A], "a")
+    assert render_known_hosts(text, [A, replace(B, host_keys=())], "a") == text
+    assert "HOSTB" not in render_known_hosts(text, [A], "a")
 
 
 def test_stale_lines_for_peers_are_removed_and_other_lines_are_kept() -> None:
-    text = known_hosts("a ssh-ed25519 OLD\ngithub.com ssh-ed25519 G\n", [A], "b")
+    text = render_known_hosts("a ssh-ed25519 OLD\ngithub.com ssh-ed25519 G\n", [A], "b")
     assert "OLD" not in text
     assert text.startswith("github.com ssh-ed25519 G\n")
 
 
 def test_config_only_for_other_ports() -> None:
-    assert client_config("", [A]) == ""
-    text = client_config("Host x\n", [A, B])
+    assert render_client_config("", [A]) == ""
+    text = render_client_config("Host x\n", [A, B])
     assert text == "Host x\n# BEGIN spark-ha\nHost b 10.0.0.2\n  Port 2222\n# END spark-ha\n"
-    assert client_config(text, [A]) == "Host x\n"
+    assert render_client_config(text, [A]) == "Host x\n"
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_config_only_for_other_ports() -> None:
     ],
 )
 def test_messages_of_ssh_are_explained(output: str, code: int | None, fix: str) -> None:
-    reason, advice = explain(output, code)
+    reason, advice = explain_ssh_failure(output, code)
     assert reason
     assert fix in advice
 
@@ -138,11 +138,11 @@ def test_the_command_that_removes_a_changed_host_key_can_be_run_as_shown(tmp_pat
     output = CHANGED.replace("FILE", str(known))
     if cut:
         output = "".join(line for line in output.splitlines(keepends=True) if "remove with" not in line and "ssh-keygen" not in line)
-    command = forget_host_key(output if whole else in_one_line(output))
+    command = host_key_removal_command(output if whole else condense_ssh_output(output))
     subprocess.run(["/bin/sh", "-c", command], check=True, capture_output=True)
     assert known.read_text() == f"h1 {KEY}\n"
 
 
 def test_other_ssh_errors_are_reported_unchanged() -> None:
     output = "Host key verification failed.\n  Connection closed"
-    assert (forget_host_key(output), in_one_line(output)) == ("", "Host key verification failed. Connection closed")
+    assert (host_key_removal_command(output), condense_ssh_output(output)) == ("", "Host key verification failed. Connection closed")

@@ -28,7 +28,7 @@ def cluster(full_mesh: bool = False, in_run: Collection[str] = HOSTS, **keys: st
 
 
 def rejected_logins(peers: list[Peer]) -> set[tuple[str, str]]:
-    return {(client.host, server.host) for client in peers for server in peers if not ssh_files.accepts(server, client)}
+    return {(client.host, server.host) for client in peers for server in peers if not ssh_files.accepts_client_key(server, client)}
 
 
 def test_only_the_logins_from_hosts_with_jobs_to_other_hosts_are_rejected() -> None:
@@ -37,27 +37,27 @@ def test_only_the_logins_from_hosts_with_jobs_to_other_hosts_are_rejected() -> N
 
 
 def test_earlier_keys_are_removed_even_if_their_hosts_are_not_in_the_run() -> None:
-    before = "ssh-ed25519 OWN operator\n" + ssh_files.authorized_keys("", cluster(full_mesh=True))
-    after = ssh_files.authorized_keys(before, ssh_files.accepted_peers(cluster(in_run=["master"]), "master"))
-    assert ssh_files.listed_hosts(after) == set(WITHOUT_JOBS)
+    before = "ssh-ed25519 OWN operator\n" + ssh_files.render_authorized_keys("", cluster(full_mesh=True))
+    after = ssh_files.render_authorized_keys(before, ssh_files.accepted_peers(cluster(in_run=["master"]), "master"))
+    assert ssh_files.hosts_in_managed_block(after) == set(WITHOUT_JOBS)
     assert "ssh-ed25519 OWN operator\n" in after
 
 
 def test_a_host_with_a_workers_key_counts_as_a_host_with_jobs() -> None:
     expected = {(client, server) for client in (*WITH_JOBS, "history") for server in ("master", "client")}
     peers = cluster(history="worker")
-    assert rejected_logins(ssh_files.expose_shared_keys(peers)) == expected
+    assert rejected_logins(ssh_files.mark_shared_keys_exposed(peers)) == expected
     limited = cluster(in_run=["history"], history="worker")
-    assert rejected_logins(ssh_files.expose_shared_keys(limited, ssh_files.authorized_keys("", peers))) == expected
+    assert rejected_logins(ssh_files.mark_shared_keys_exposed(limited, ssh_files.render_authorized_keys("", peers))) == expected
 
 
 def test_unknown_keys_do_not_count_as_shared() -> None:
-    assert rejected_logins(ssh_files.expose_shared_keys(cluster(in_run=[]))) == rejected_logins(cluster())
+    assert rejected_logins(ssh_files.mark_shared_keys_exposed(cluster(in_run=[]))) == rejected_logins(cluster())
 
 
 def test_the_verification_tries_only_accepted_logins_even_after_an_earlier_failure() -> None:
     pending = logins.Pending(changed=frozenset(HOSTS), failed=frozenset({"master"}))
-    targets = {host: {login.host for login in logins.select(cluster(), host, pending)} for host in HOSTS}
+    targets = {host: {login.host for login in logins.select_test_logins(cluster(), host, pending)} for host in HOSTS}
     assert targets["master"] == set(HOSTS)
     assert targets["both"] == set(WITH_JOBS)
     assert targets["connect"] == {"connect", "both"}

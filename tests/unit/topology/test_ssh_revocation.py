@@ -19,12 +19,12 @@ def peer(*sources: str) -> ssh_files.Peer:
 
 
 def test_a_key_is_accepted_only_from_the_current_addresses_of_its_host() -> None:
-    text = ssh_files.authorized_keys("", [peer("192.0.2.1", "10.0.0.1")])
+    text = ssh_files.render_authorized_keys("", [peer("192.0.2.1", "10.0.0.1")])
     assert 'from="10.0.0.1,192.0.2.1,203.0.113.9" ssh-ed25519 KEY spark-ha:m\n' in text
-    assert ssh_files.authorized_keys(text, [replace(peer(), key="")]) == text
-    moved = ssh_files.authorized_keys(text, [peer("192.0.2.2")])
+    assert ssh_files.render_authorized_keys(text, [replace(peer(), key="")]) == text
+    moved = ssh_files.render_authorized_keys(text, [peer("192.0.2.2")])
     assert "192.0.2.1" not in moved
-    assert ssh_files.changed_hosts(text, moved) == {"m"}
+    assert ssh_files.hosts_with_changed_lines(text, moved) == {"m"}
 
 
 def test_the_sources_are_loopback_and_all_stable_addresses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -37,7 +37,10 @@ def test_the_sources_are_loopback_and_all_stable_addresses(tmp_path: Path, monke
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     files = {"id_ed25519": "private", "id_ed25519.pub": "ssh-ed25519 KEY spark@m", "authorized_keys2": "other\n"}
-    files |= {"authorized_keys": marked_block.join(["other"], ["cluster"]), "known_hosts": marked_block.join([], ["cluster"])}
+    files |= {
+        "authorized_keys": marked_block.append_managed_block(["other"], ["cluster"]),
+        "known_hosts": marked_block.append_managed_block([], ["cluster"]),
+    }
     for name, text in files.items():
         (tmp_path / name).write_text(text)
     return tmp_path
@@ -50,16 +53,16 @@ def contents(folder: Path) -> dict[str, str]:
 @pytest.mark.parametrize(("all_keys", "keep_logins"), [(False, False), (True, True)])
 def test_other_logins_survive_unless_all_are_revoked(folder: Path, all_keys: bool, keep_logins: bool) -> None:
     before = contents(folder)
-    announced = ssh_revoke.revoke(folder, "spark@m", all_keys, keep_logins, check=True)
+    announced = ssh_revoke.revoke_ssh_keys(folder, "spark@m", all_keys, keep_logins, check=True)
     assert contents(folder) == before
-    assert ssh_revoke.revoke(folder, "spark@m", all_keys, keep_logins, check=False) == announced
+    assert ssh_revoke.revoke_ssh_keys(folder, "spark@m", all_keys, keep_logins, check=False) == announced
     assert contents(folder) == {"authorized_keys": "other\n", "authorized_keys2": "other\n"}
-    assert ssh_revoke.revoke(folder, "spark@m", all_keys, keep_logins, check=False) == []
+    assert ssh_revoke.revoke_ssh_keys(folder, "spark@m", all_keys, keep_logins, check=False) == []
 
 
 def test_only_a_rotation_removes_the_keys_that_the_role_did_not_create(folder: Path) -> None:
-    ssh_revoke.revoke(folder, "spark@other", all_keys=False, keep_logins=False, check=False)
+    ssh_revoke.revoke_ssh_keys(folder, "spark@other", all_keys=False, keep_logins=False, check=False)
     assert "id_ed25519" in contents(folder)
     os.mkfifo(folder / "id_ecdsa.pub")
-    ssh_revoke.revoke(folder, "spark@other", all_keys=True, keep_logins=False, check=False)
+    ssh_revoke.revoke_ssh_keys(folder, "spark@other", all_keys=True, keep_logins=False, check=False)
     assert list(folder.iterdir()) == []

@@ -11,7 +11,7 @@ import pytest
 from jinja2 import StrictUndefined
 
 from ansible_collections.spark_ha.standalone.plugins.filter import cluster_peers, endpoints
-from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import java_versions
+from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import compatible_java_versions
 from ansible_collections.spark_ha.standalone.plugins.filter.new_workers import new_workers_problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts, logins, ssh_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.logins import Pending
@@ -36,8 +36,8 @@ def test_the_topology_reads_each_cluster_host_once_and_its_users_read_none() -> 
     hostvars = Hostvars(m={"spark_master_port": "7078"}, w1={"cluster_address": "w1.example"})
     topology = cluster_peers.cluster_topology(GROUPS, hostvars)
     assert cluster_peers.worker_lines(GROUPS, hostvars, topology) == "w2\nw1.example\n"
-    assert endpoints.endpoints(["m"], hostvars, "spark_master_port", topology=topology) == ["m:7078"]
-    assert endpoints.endpoints(["z"], hostvars, "zookeeper_client_port", topology=topology) == ["z:2181"]
+    assert endpoints.host_endpoints(["m"], hostvars, "spark_master_port", topology=topology) == ["m:7078"]
+    assert endpoints.host_endpoints(["z"], hostvars, "zookeeper_client_port", topology=topology) == ["z:2181"]
     assert hostvars.reads == dict.fromkeys(["z", "m", "w1", "w2"], 1)
 
 
@@ -46,14 +46,14 @@ def test_hosts_that_the_topology_lacks_are_computed() -> None:
     topology = cluster_peers.cluster_topology(GROUPS, hostvars)
     grown = {**GROUPS, "spark_workers": ["w2", "w1", "other"]}
     assert cluster_peers.worker_lines(grown, hostvars, topology) == cluster_peers.worker_lines(grown, hostvars, {}) == "w2\nw1\nother\n"
-    assert endpoints.endpoints(["m", "other"], hostvars, "spark_master_port", topology=topology) == ["m:7077", "other:7077"]
+    assert endpoints.host_endpoints(["m", "other"], hostvars, "spark_master_port", topology=topology) == ["m:7077", "other:7077"]
 
 
 @pytest.mark.parametrize("variable", ["cluster_address", "cluster_ip"])
 def test_an_absent_worker_whose_address_is_a_fact_keeps_its_line_in_etc_hosts(variable: str) -> None:
     def render(text: str, value: object) -> str:
         topology = cluster_peers.cluster_topology(GROUPS, Hostvars(w1={variable: value}))
-        return str(etc_hosts.render(text, *etc_hosts.from_peers(json.loads(topology["peers"]), "m", ["m"])))
+        return str(etc_hosts.render_hosts_file(text, *etc_hosts.entries_from_peers(json.loads(topology["peers"]), "m", ["m"])))
 
     before = render("", "198.51.100.7")
     assert "198.51.100.7 w1\n" in before
@@ -63,7 +63,7 @@ def test_an_absent_worker_whose_address_is_a_fact_keeps_its_line_in_etc_hosts(va
 @pytest.mark.parametrize(("system", "names"), [("vm7", ("m", "vm7")), ("M", ("m",)), ("localhost", ("m",)), ("", ("m",))])
 def test_only_the_own_line_gets_the_system_host_name(system: str, names: tuple[str, ...]) -> None:
     peers = json.loads(cluster_peers.cluster_topology(GROUPS, Hostvars())["peers"])
-    entries, _ = etc_hosts.from_peers(peers, "m", [system])
+    entries, _ = etc_hosts.entries_from_peers(peers, "m", [system])
     assert [entry.names for entry in entries] == [("z",), names, ("w1",), ("w2",)]
 
 
@@ -91,7 +91,7 @@ def cluster(size: int, absent: tuple[str, ...] = ()) -> list[Peer]:
 
 
 def targets(peers: list[Peer], me: str, pending: Pending) -> list[str]:
-    return [login.name for login in logins.select(peers, me, pending)]
+    return [login.name for login in logins.select_test_logins(peers, me, pending)]
 
 
 def test_a_first_deployment_needs_at_most_five_logins_per_host() -> None:
@@ -111,26 +111,26 @@ def test_existing_hosts_spread_their_logins_over_the_new_hosts() -> None:
 
 
 def test_after_a_host_is_added_the_others_log_in_to_it() -> None:
-    before, after = (ssh_files.authorized_keys("", cluster(size)) for size in (5, 6))
-    pending = Pending(frozenset(ssh_files.changed_hosts(before, after)))
+    before, after = (ssh_files.render_authorized_keys("", cluster(size)) for size in (5, 6))
+    pending = Pending(frozenset(ssh_files.hosts_with_changed_lines(before, after)))
     assert [targets(cluster(6), me, pending) for me in ("h0", "h3")] == [["localhost", "h0", "h5"], ["localhost", "h3", "h5"]]
-    assert ssh_files.changed_hosts(after, before) == set()
+    assert ssh_files.hosts_with_changed_lines(after, before) == set()
 
 
 def test_a_failed_login_is_repeated_until_it_succeeds() -> None:
-    pending = logins.remaining(cluster(6), Pending(frozenset({"h5"})), ["h5"])
+    pending = logins.logins_to_retry(cluster(6), Pending(frozenset({"h5"})), ["h5"])
     assert pending is not None
-    pending = logins.parse_pending(replace(pending, changed=frozenset({"h4"})).text(), cluster(6))
+    pending = logins.parse_pending_logins(replace(pending, changed=frozenset({"h4"})).to_json(), cluster(6))
     assert targets(cluster(6), "h3", pending) == ["localhost", "h3", "h4", "h5"]
     assert targets(cluster(6, absent=("h5",)), "h3", pending) == ["localhost", "h3", "h4"]
-    assert logins.remaining(cluster(6, absent=("h5",)), pending, []) == Pending(failed=frozenset({"h5"}))
-    assert logins.remaining(cluster(6), pending, []) is None
-    assert logins.remaining(cluster(5), pending, []) is None
+    assert logins.logins_to_retry(cluster(6, absent=("h5",)), pending, []) == Pending(failed=frozenset({"h5"}))
+    assert logins.logins_to_retry(cluster(6), pending, []) is None
+    assert logins.logins_to_retry(cluster(5), pending, []) is None
 
 
 @pytest.mark.parametrize("text", ["{", "[]", "{}", '{"changed": 1, "failed": []}'])
 def test_a_corrupt_marker_file_counts_as_a_change_of_every_peer(text: str) -> None:
-    assert logins.parse_pending(text, cluster(2)) == Pending(frozenset({"h0", "h1"}))
+    assert logins.parse_pending_logins(text, cluster(2)) == Pending(frozenset({"h0", "h1"}))
 
 
 @pytest.mark.parametrize(
@@ -145,20 +145,20 @@ def test_a_corrupt_marker_file_counts_as_a_change_of_every_peer(text: str) -> No
 )
 def test_peers_without_exchanged_keys(absent: tuple[str, ...], authorized: set[str], unknown: list[str], isolated: bool) -> None:
     peers = cluster(4, absent)
-    assert logins.unknown_peers(peers, authorized) == unknown
-    assert logins.is_isolated(peers, unknown) == isolated
+    assert logins.peers_without_key_exchange(peers, authorized) == unknown
+    assert logins.is_isolated_from_masters(peers, unknown) == isolated
 
 
 def test_the_message_names_the_playbook_and_a_few_hosts() -> None:
-    message = logins.unknown_message([f"h{n}" for n in range(200)], "new")
+    message = logins.describe_missing_key_exchange([f"h{n}" for n in range(200)], "new")
     assert "h4 and 195 more" in message
     assert "playbooks/add_workers.yml -e new_workers=new." in message
 
 
 def test_an_absent_peer_keeps_its_names_in_the_client_configuration() -> None:
     present = Peer("w", ("w", "198.51.100.7"), 2222, "ssh-ed25519 U", ("ssh-ed25519 H",))
-    before = ssh_files.client_config("", [present])
-    assert ssh_files.client_config(before, [Peer("w", ("w",), 2222, "", ())]) == before
+    before = ssh_files.render_client_config("", [present])
+    assert ssh_files.render_client_config(before, [Peer("w", ("w",), 2222, "", ())]) == before
 
 
 @pytest.mark.parametrize(
@@ -180,6 +180,6 @@ def test_validation_of_new_workers(names: list[str], in_run: list[str], expected
 
 def test_java_must_run_every_spark_version() -> None:
     minor_versions = {"3.5": {"java": [17]}, "4.3": {"java": [17, 21]}}
-    assert java_versions([25, 21, 17], ["4.3.0"], minor_versions) == [17, 21]
-    assert java_versions([21, 17], ["4.3.0", "3.5.9"], minor_versions) == [17]
-    assert java_versions([21], ["3.5.9"], minor_versions) == []
+    assert compatible_java_versions([25, 21, 17], ["4.3.0"], minor_versions) == [17, 21]
+    assert compatible_java_versions([21, 17], ["4.3.0", "3.5.9"], minor_versions) == [17]
+    assert compatible_java_versions([21], ["3.5.9"], minor_versions) == []

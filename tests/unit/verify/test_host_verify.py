@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify import probe, rules
-from ansible_collections.spark_ha.standalone.plugins.modules.host_verify import verify
+from ansible_collections.spark_ha.standalone.plugins.modules.host_verify import verify_installation
 
 
 class Host:
@@ -45,14 +45,14 @@ class Host:
 
     def verify(self) -> dict[str, Any]:
         """Run the verification."""
-        return dict(verify(self.request, self.root / "record.json"))
+        return dict(verify_installation(self.request, self.root / "record.json"))
 
 
 @pytest.fixture
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
-    monkeypatch.setattr(probe, "account", lambda name: probe.Account(name, os.geteuid(), os.getegid(), (), str(tmp_path)))
-    monkeypatch.setattr(probe, "main_pid", lambda _: os.getpid())
-    monkeypatch.setattr(probe, "_private_parent", lambda _: "")
+    monkeypatch.setattr(probe, "find_account", lambda name: probe.Account(name, os.geteuid(), os.getegid(), (), str(tmp_path)))
+    monkeypatch.setattr(probe, "unit_main_pid", lambda _: os.getpid())
+    monkeypatch.setattr(probe, "_find_private_parent_dir", lambda _: "")
     monkeypatch.setattr(probe, "PAM_ENVIRONMENT", str(tmp_path / "environment"))
     return Host(tmp_path)
 
@@ -60,7 +60,7 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
 def test_a_host_is_verified_only_after_a_change(host: Host) -> None:
     assert host.verify() == {"verified": True, "problems": [], "warnings": []}
     assert not host.verify()["verified"]
-    assert verify(host.request, host.root / "record.json", repeat=True)["verified"]
+    assert verify_installation(host.request, host.root / "record.json", repeat=True)["verified"]
     host.write("conf/extra.xml", "")
     assert host.verify()["verified"]
     assert not list(host.root.rglob(".spark-ha-verify*"))
@@ -116,8 +116,8 @@ def test_a_copy_of_the_configuration_without_secrets_is_accepted(host: Host) -> 
 
 
 def test_only_files_of_the_spark_group_count_as_protected() -> None:
-    assert rules.is_protected(0o100640, 7, 7)
-    assert not rules.is_protected(0o100600, 7, 7) and not rules.is_protected(0o100640, 0, 7)
+    assert rules.is_restricted_to_spark_group(0o100640, 7, 7)
+    assert not rules.is_restricted_to_spark_group(0o100600, 7, 7) and not rules.is_restricted_to_spark_group(0o100640, 0, 7)
 
 
 def test_an_unwritable_directory_fails(host: Host) -> None:
@@ -128,13 +128,13 @@ def test_an_unwritable_directory_fails(host: Host) -> None:
 
 
 def test_the_verification_is_repeated_while_the_worker_is_stopped(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(probe, "main_pid", lambda _: 0)
+    monkeypatch.setattr(probe, "unit_main_pid", lambda _: 0)
     assert "outside the sandbox" in host.verify()["warnings"][0]
     assert host.verify()["verified"]
 
 
 def test_directories_from_the_configuration_files_are_included() -> None:
-    defaults = rules.application_defaults("spark.eventLog.enabled true\nspark.eventLog.dir file:///logs\n")
+    defaults = rules.parse_spark_defaults("spark.eventLog.enabled true\nspark.eventLog.dir file:///logs\n")
     assert rules.worker_directories(["/work", ""], {"SPARK_LOCAL_DIRS": "/a,/b"}, defaults) == ["/work", "/a", "/b", "/logs"]
     assert not rules.worker_directories([], {}, defaults | {"spark.eventLog.dir": "hdfs://h/logs"})
 

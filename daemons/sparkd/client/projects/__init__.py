@@ -1,4 +1,4 @@
-"""Turns a Python project into files that the workers can run. Start with `building.build`, which shows the steps.
+"""Turns a Python project into files that the workers can run. Start with `building.build_project`, which shows the steps.
 
 The steps, each of which returns an immutable value:
 

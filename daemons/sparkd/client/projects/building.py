@@ -7,33 +7,33 @@ from collections.abc import Sequence
 from .cache import Cache
 from .checks import check_build
 from .finding import find_project
-from .indexes import collect_indexes
-from .installing import install, read_requirements
+from .indexes import collect_index_settings
+from .installing import install_resolved_packages, read_installed_requirements
 from .packing import pack_installation
 from .platforms import Platform
 from .reading import read_dependencies
-from .resolving import has_spark_extras, resolve
+from .resolving import has_spark_extras, resolve_dependencies
 from .secret_files import SecretFiles
 from .tools import Tools
 from .values import Build, BuiltDirectory, Notice, Project, Request, Resolution
 
 
-def build(request: Request, platform: Platform, cache: Cache, notice: Notice, secrets: SecretFiles) -> Build:
+def build_project(request: Request, platform: Platform, cache: Cache, notice: Notice, secrets: SecretFiles) -> Build:
     """Find the project, read its dependencies, and resolve, install and pack them. Raises BuildError, OSError."""
     project = find_project(request, notice)
-    tools = Tools(project.root, platform, collect_indexes(project, notice), cache, notice, secrets)
+    tools = Tools(project.root, platform, collect_index_settings(project, notice), cache, notice, secrets)
     dependencies = read_dependencies(project, tools)
-    resolution = resolve(project, dependencies, tools)
+    resolution = resolve_dependencies(project, dependencies, tools)
     result = _install_and_pack(project, resolution, dependencies.built, tools)
     # Only the installed metadata shows that another package requires an extra such as pyspark[sql].
     if has_spark_extras(result.required) and not resolution.covers_spark_extras:
-        resolution = resolve(project, dependencies, tools, with_spark_extras=True)
+        resolution = resolve_dependencies(project, dependencies, tools, with_spark_extras=True)
         result = _install_and_pack(project, resolution, result.built, tools)
     check_build(result, dependencies, resolution, tools)
     return result
 
 
 def _install_and_pack(project: Project, resolution: Resolution, already_built: Sequence[BuiltDirectory], tools: Tools) -> Build:
-    installation = install(project, resolution, already_built, tools)
+    installation = install_resolved_packages(project, resolution, already_built, tools)
     archive = pack_installation(installation, tools.cache)
-    return Build(project, archive, installation.built, read_requirements(archive, installation.built, tools.platform))
+    return Build(project, archive, installation.built, read_installed_requirements(archive, installation.built, tools.platform))

@@ -29,23 +29,23 @@ class Cache:
     temporary: Path
     platform: Platform
 
-    def scratch(self) -> Path:
+    def create_temporary_directory(self) -> Path:
         """Return a new temporary directory."""
         return Path(tempfile.mkdtemp(dir=self.temporary))
 
-    def write_temporary(self, name: str, text: str) -> Path:
+    def write_temporary_file(self, name: str, text: str) -> Path:
         """Write a temporary file, and return its path."""
-        path = self.scratch() / name
+        path = self.create_temporary_directory() / name
         path.write_text(text, "utf-8")
         return path
 
-    def entry(self, *key: object) -> Path:
+    def entry_path(self, *key: object) -> Path:
         """Return the path of the entry for a key. The entry may not exist."""
         return self.directory / hashlib.sha256(repr((_KEY_VERSION, str(self.platform), key)).encode()).hexdigest()
 
-    def store(self, entry: Path, text: str) -> None:
+    def store_entry(self, entry: Path, text: str) -> None:
         """Replace an entry atomically."""
-        _publish(self.write_temporary("entry", text), entry)
+        _sync_and_rename(self.write_temporary_file("entry", text), entry)
 
     def find_archive(self, key: str) -> Path | None:
         """Return the archive for a key if it exists, and mark it as used."""
@@ -56,10 +56,10 @@ class Cache:
 
     def store_archive(self, key: str, archive: Path) -> Path:
         """Move an archive into the cache as KEY.SHA256.zip, and return its new path."""
-        return _publish(archive, self.directory / f"{key}.{sha256(archive)}.zip")
+        return _sync_and_rename(archive, self.directory / f"{key}.{file_sha256(archive)}.zip")
 
 
-def _publish(temporary: Path, entry: Path) -> Path:
+def _sync_and_rename(temporary: Path, entry: Path) -> Path:
     """Flush a file to disk and rename it. Otherwise a power cut could leave an empty entry, which later builds would use."""
     with temporary.open("r+b") as file:
         os.fsync(file.fileno())
@@ -89,7 +89,7 @@ def _delete_expired(directory: Path) -> None:
                 path.unlink()
 
 
-def sha256(path: Path) -> str:
+def file_sha256(path: Path) -> str:
     """Return the SHA-256 hash of a file."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()

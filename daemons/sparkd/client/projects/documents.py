@@ -22,66 +22,66 @@ class Table:
 
     content: Mapping[str, object]
 
-    def get(self, name: str) -> object:
+    def get_value(self, name: str) -> object:
         """Return a value of any type, or None."""
         if name in self.content:  # The name of a package or a group can contain dots.
             return self.content[name]
         first, dot, rest = name.partition(".")
-        return self.table(first).get(rest) if dot else None
+        return self.get_table(first).get_value(rest) if dot else None
 
-    def has(self, name: str) -> bool:
+    def has_key(self, name: str) -> bool:
         """Return whether a name has a value."""
-        return self.get(name) is not None
+        return self.get_value(name) is not None
 
-    def text(self, name: str) -> str:
+    def get_string(self, name: str) -> str:
         """Return a string."""
-        value = self.get(name)
+        value = self.get_value(name)
         return value if isinstance(value, str) else ""
 
-    def texts(self, name: str) -> tuple[str, ...]:
+    def get_strings(self, name: str) -> tuple[str, ...]:
         """Return the strings of an array."""
-        return tuple(item for item in self._array(name) if isinstance(item, str))
+        return tuple(item for item in self._get_array(name) if isinstance(item, str))
 
-    def integers(self, name: str) -> tuple[int, ...]:
+    def get_integers(self, name: str) -> tuple[int, ...]:
         """Return the integers of an array."""
-        return tuple(item for item in self._array(name) if isinstance(item, int))
+        return tuple(item for item in self._get_array(name) if isinstance(item, int))
 
-    def table(self, name: str) -> Table:
+    def get_table(self, name: str) -> Table:
         """Return a table."""
-        value = self.get(name)
+        value = self.get_value(name)
         return Table(value if isinstance(value, dict) else {})
 
-    def tables(self, name: str) -> tuple[Table, ...]:
+    def get_tables(self, name: str) -> tuple[Table, ...]:
         """Return the tables of an array."""
-        return tuple(Table(item) for item in self._array(name) if isinstance(item, dict))
+        return tuple(Table(item) for item in self._get_array(name) if isinstance(item, dict))
 
-    def names(self, name: str) -> tuple[str, ...]:
+    def get_table_keys(self, name: str) -> tuple[str, ...]:
         """Return the keys of a table."""
-        return tuple(self.table(name).content)
+        return tuple(self.get_table(name).content)
 
-    def all_texts(self) -> Iterator[str]:
+    def walk_strings(self) -> Iterator[str]:
         """Yield the strings of this table and of its nested tables."""
         for name, value in self.content.items():
             if isinstance(value, str):
                 yield value
-            yield from self.texts(name)
-            for nested in (self.table(name), *self.tables(name)):
-                yield from nested.all_texts()
+            yield from self.get_strings(name)
+            for nested in (self.get_table(name), *self.get_tables(name)):
+                yield from nested.walk_strings()
 
-    def _array(self, name: str) -> list[object]:
-        value = self.get(name)
+    def _get_array(self, name: str) -> list[object]:
+        value = self.get_value(name)
         return value if isinstance(value, list) else []
 
 
 def read_text(path: Path) -> str:
     """Return the text of a file, with Unix line ends. Raises BuildError if the file is too large or cannot be decoded."""
     try:
-        return _read_python(path) if path.suffix == ".py" else text_files.read(path, text_files.GENERATED_LIMIT)
+        return _read_python_source(path) if path.suffix == ".py" else text_files.read_text(path, text_files.GENERATED_LIMIT)
     except text_files.TextFileError as error:
         raise BuildError(str(error)) from None
 
 
-def _read_python(path: Path) -> str:
+def _read_python_source(path: Path) -> str:
     """Return the text of a Python file, in the encoding that the file declares. Raises TextFileError."""
     data = text_files.read_bytes(path, text_files.GENERATED_LIMIT)
     try:

@@ -16,9 +16,9 @@ from pathlib import Path
 from types import MappingProxyType
 
 from . import git, ignore_rules
-from .ignore_rules import SPARKDIGNORE, IgnoreFile, excludes
+from .ignore_rules import SPARKDIGNORE, IgnoreFile, evaluate_ignore_files
 from .placeholders import find_placeholders
-from .secret_files import NO_SECRETS, SecretFiles, describe_omission, is_env_file
+from .secret_files import NO_SECRETS, SecretFiles, describe_omitted_secret_file, is_env_file
 
 NEVER_UPLOADED = frozenset((".git", ".hg", ".svn", "__pycache__"))
 #: A directory with one of these entries is a virtual environment or a conda environment.
@@ -38,14 +38,14 @@ class Files:
     outputs: tuple[str, ...]
     sparkdignore_files: tuple[IgnoreFile, ...]
 
-    def is_barred(self, name: str) -> bool:
+    def is_output_or_sparkdignored(self, name: str) -> bool:
         """Return whether a file is an output or is excluded by .sparkdignore."""
         if any(map(Path(name).is_relative_to, self.outputs)):
             return True
         if name.startswith("../"):
             return False
         for entry in (Path(name), *Path(name).parents[:-1]):
-            result = excludes(self.sparkdignore_files, self.root / entry, is_directory=entry != Path(name))
+            result = evaluate_ignore_files(self.sparkdignore_files, self.root / entry, is_directory=entry != Path(name))
             if result is not None:
                 return result
         return False
@@ -55,45 +55,45 @@ def select_files(
     root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), *, is_project: bool, secrets: SecretFiles = NO_SECRETS
 ) -> Files:
     """Select the files for --project or for --working-dir, without the relative paths `outputs`. Raises BuildError, OSError."""
-    return _Selector(root, notice, tuple(outputs), is_project, secrets).select()
+    return _Selector(root, notice, tuple(outputs), is_project, secrets).select_files_to_upload()
 
 
-def project_files(
+def select_working_dir_files(
     root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), secrets: SecretFiles = NO_SECRETS
 ) -> dict[str, Path]:
     """Return the files that --working-dir uploads, and report what is left out. Raises BuildError, OSError."""
     files = select_files(root, notice, outputs, is_project=False, secrets=secrets)
-    report_ignored(files.ignored, files.paths, notice)
+    report_ignored_files(files.ignored, files.paths, notice)
     return dict(files.paths)
 
 
-def report_ignored(ignored: Iterable[str], uploaded: Collection[str], notice: Callable[[str], None]) -> None:
+def report_ignored_files(ignored: Iterable[str], uploaded: Collection[str], notice: Callable[[str], None]) -> None:
     """Print one line with the ignored names. It starts with those that a job most likely needs."""
-    names = [_printable(name) for name in ignored if name not in uploaded and not CLUTTER.search(name)]
+    names = [_replace_invalid_unicode(name) for name in ignored if name not in uploaded and not CLUTTER.search(name)]
     if not names:
         return
-    names.sort(key=_rank)
+    names.sort(key=_ignored_name_sort_key)
     text = f"Left out as ignored: {', '.join(names[:MAX_REPORTED_NAMES])}"
     if len(names) > MAX_REPORTED_NAMES:
         text += f" and {len(names) - MAX_REPORTED_NAMES} more"
     text += f". To upload one, add a line such as !{names[0]} to .sparkdignore."
-    if _may_have_variables(names[0]):
+    if _may_be_env_file(names[0]):
         text += f" To pass only the variables, use --env-file {names[0]}."
     notice(text)
 
 
-def _rank(name: str) -> tuple[bool, bool, bool, int]:
+def _ignored_name_sort_key(name: str) -> tuple[bool, bool, bool, int]:
     """Return a key that sorts environment files first, followed by directories and by data."""
-    has_variables = _may_have_variables(name)
+    has_variables = _may_be_env_file(name)
     is_data = "data" in name.lower() and not has_variables
     return not has_variables, not name.endswith("/"), not is_data, name.count("/")
 
 
-def _may_have_variables(name: str) -> bool:
+def _may_be_env_file(name: str) -> bool:
     return any(suffix.startswith("env") for suffix in Path(name).name.split(".")[1:])
 
 
-def _printable(name: str) -> str:
+def _replace_invalid_unicode(name: str) -> str:
     return name.encode(errors="replace").decode()
 
 
@@ -139,64 +139,64 @@ class _Selector:
         self._outputs = outputs
         self._is_project = is_project
         self._secrets = secrets
-        self._top = git.find_top(root)
+        self._top = git.find_work_tree_root(root)
         self._ignores_case = self._top is not None and git.ignores_case(root)
         self._submodules = git.list_submodules(self._top) if self._top and is_project else frozenset()
         self._git_names: set[str] = set()  # These are the files that git lists, and their directories.
         self._sparkdignore_files: list[IgnoreFile] = []
         self._paths = _find_output_directories(root, outputs)
 
-    def select(self) -> Files:
-        scope = self._read_outer_scope()
+    def select_files_to_upload(self) -> Files:
+        scope = self._read_enclosing_ignore_rules()
         self._sparkdignore_files += scope.sparkdignore_rules
-        ignored = self._walk(self._root, scope)
+        ignored = self._walk_directory(self._root, scope)
         return Files(self._root, MappingProxyType(self._paths), tuple(ignored), self._outputs, tuple(self._sparkdignore_files))
 
-    def _read_outer_scope(self) -> _Scope:
+    def _read_enclosing_ignore_rules(self) -> _Scope:
         """Query git, and read the rules of the user and of the enclosing repository, which often exclude files with secrets."""
         root = self._root
         top = self._top
         global_files = [git.find_global_ignore_file(top or root)] if self._is_project else []
         if top is None:
-            return _Scope(self._read_rules(root, *global_files), is_listed=False)
-        has_git = self._is_project and self._add_git_names(git.list_tracked(root))
-        rules = self._read_rules(top, *global_files, git.find_exclude_file(top) if has_git else ".git/info/exclude")
+            return _Scope(self._read_ignore_files(root, *global_files), is_listed=False)
+        has_git = self._is_project and self._record_git_listed_paths(git.list_tracked_files(root))
+        rules = self._read_ignore_files(top, *global_files, git.find_exclude_file(top) if has_git else ".git/info/exclude")
         parents = [parent for parent in reversed(root.parents) if parent.is_relative_to(top)]
         for parent in parents:
-            rules += self._read_rules(parent, ".gitignore", SPARKDIGNORE)
+            rules += self._read_ignore_files(parent, ".gitignore", SPARKDIGNORE)
         if parents and self._is_root_ignored(rules, parents):  # The user has named a directory such as dist explicitly.
-            return _Scope(self._read_rules(root, *global_files), is_listed=False)
+            return _Scope(self._read_ignore_files(root, *global_files), is_listed=False)
         # If a link leads to the root, git applies the rules of the link's target instead of these rules.
         is_direct = root.resolve() == top.resolve() / root.relative_to(top)
         can_list = has_git and is_direct and not any(map(root.is_relative_to, self._submodules))
-        return _Scope(rules, is_listed=can_list and self._add_git_names(git.list_untracked(root)))
+        return _Scope(rules, is_listed=can_list and self._record_git_listed_paths(git.list_untracked_files(root)))
 
     def _is_root_ignored(self, rules: tuple[IgnoreFile, ...], parents: list[Path]) -> bool:
-        if any(excludes(rules, directory, is_directory=True) for directory in (*parents, self._root)):
+        if any(evaluate_ignore_files(rules, directory, is_directory=True) for directory in (*parents, self._root)):
             return True
-        return not self._git_names and all(excludes(rules, path, path.is_dir()) for path in self._root.iterdir())
+        return not self._git_names and all(evaluate_ignore_files(rules, path, path.is_dir()) for path in self._root.iterdir())
 
-    def _read_rules(self, base: Path, *names: str | Path) -> tuple[IgnoreFile, ...]:
+    def _read_ignore_files(self, base: Path, *names: str | Path) -> tuple[IgnoreFile, ...]:
         paths = [base / name for name in names]
-        return tuple(ignore_rules.read(path, base, self._ignores_case, self._notice) for path in paths if path.is_file())
+        return tuple(ignore_rules.read_ignore_file(path, base, self._ignores_case, self._notice) for path in paths if path.is_file())
 
-    def _add_git_names(self, names: list[str] | None) -> bool:
+    def _record_git_listed_paths(self, names: list[str] | None) -> bool:
         """Record a result of `git ls-files`, and return whether the command succeeded."""
         if names is None:
             self._notice(f"warning: `git ls-files` fails in {self._root}, so tracked files that .gitignore matches are left out.")
             return False
         for name in names:
-            self._git_names.update(self._normalize(path) for path in (Path(name), *Path(name).parents))
+            self._git_names.update(self._normalize_path(path) for path in (Path(name), *Path(name).parents))
         return True
 
-    def _normalize(self, name: Path) -> str:
+    def _normalize_path(self, name: Path) -> str:
         """Return a name for comparisons. On macOS, git and the file system can differ in case and in the encoding of accents."""
         text = unicodedata.normalize("NFC", name.as_posix())
         return text.lower() if self._ignores_case else text
 
-    def _walk(self, directory: Path, inherited: _Scope) -> list[str]:
+    def _walk_directory(self, directory: Path, inherited: _Scope) -> list[str]:
         """Select the entries below a directory, and return the ignored names."""
-        rules = self._read_rules(directory, ".gitignore", SPARKDIGNORE)
+        rules = self._read_ignore_files(directory, ".gitignore", SPARKDIGNORE)
         self._sparkdignore_files += [file for file in rules if file.is_sparkdignore]
         scope = replace(inherited, rules=inherited.rules + rules, ancestors=inherited.ancestors | {os.path.realpath(directory)})
         ignored = []
@@ -208,61 +208,63 @@ class _Selector:
                 if any(os.access(path / marker, os.F_OK) for marker in ENVIRONMENT_MARKERS):
                     continue
                 name += "/"
-            evaluate = self._evaluate_for_project if self._is_project else self._evaluate_for_working_dir
+            evaluate = self._evaluate_project_entry if self._is_project else self._evaluate_working_dir_entry
             is_selected, entry_scope = evaluate(path, scope)
             if is_env_file(path) and not any(file.includes_env_file(path) for file in scope.rules):
                 is_selected = False
-            if (is_selected or is_env_file(path)) and self._secrets.matches(path):
-                self._notice(describe_omission(_printable(name)))
+            if (is_selected or is_env_file(path)) and self._secrets.is_secret_file(path):
+                self._notice(describe_omitted_secret_file(_replace_invalid_unicode(name)))
             else:
-                ignored += self._add(name, path, entry_scope) if is_selected else self._skip(name, path, entry_scope)
+                ignored += (
+                    self._add_selected_entry(name, path, entry_scope) if is_selected else self._visit_ignored_entry(name, path, entry_scope)
+                )
         return ignored
 
-    def _evaluate_for_project(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
+    def _evaluate_project_entry(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
         """Return whether an entry is selected, and the scope of its content. .sparkdignore overrides all of git's rules."""
         is_directory = path.is_dir()
-        override = excludes(parent.sparkdignore_rules, path, is_directory)
+        override = evaluate_ignore_files(parent.sparkdignore_rules, path, is_directory)
         if override is None:
             override = parent.override
         if override is not None:
             return not override, replace(parent, override=override)
-        is_in_git = self._normalize(path.relative_to(self._root)) in self._git_names
+        is_in_git = self._normalize_path(path.relative_to(self._root)) in self._git_names
         if parent.is_listed and path.is_file():
             return is_in_git, parent
-        is_ignored = parent.is_ignored or bool(excludes(parent.rules, path, is_directory))
+        is_ignored = parent.is_ignored or bool(evaluate_ignore_files(parent.rules, path, is_directory))
         is_repository = path in self._submodules or os.access(path / ".git", os.F_OK)
         is_listed = parent.is_listed and not path.is_symlink() and not is_repository
         return is_in_git or not is_ignored, replace(parent, is_ignored=is_ignored, is_listed=is_listed)
 
-    def _evaluate_for_working_dir(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
+    def _evaluate_working_dir_entry(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
         """Return whether an entry is selected, and the scope of its content. The nearest ignore file takes precedence."""
         is_directory = path.is_dir()
-        if excludes(parent.rules, path, is_directory):
+        if evaluate_ignore_files(parent.rules, path, is_directory):
             return False, parent
-        if is_directory and excludes(parent.sparkdignore_rules, path, is_directory) is False:
+        if is_directory and evaluate_ignore_files(parent.sparkdignore_rules, path, is_directory) is False:
             # `!data/` in .sparkdignore uploads the whole directory, even if git also ignores *.csv.
             return True, replace(parent, rules=parent.sparkdignore_rules)
         return True, parent
 
-    def _add(self, name: str, path: Path, scope: _Scope) -> list[str]:
+    def _add_selected_entry(self, name: str, path: Path, scope: _Scope) -> list[str]:
         """Add a selected entry, and return the ignored names below it."""
-        if _printable(name) != name:
-            self._notice(f"Skipping {_printable(name)}, because its name is not valid UTF-8.")
+        if _replace_invalid_unicode(name) != name:
+            self._notice(f"Skipping {_replace_invalid_unicode(name)}, because its name is not valid UTF-8.")
         elif path.is_file():
             self._paths[name] = path
         elif not path.is_dir() or os.path.realpath(path) in scope.ancestors:
             self._notice(f"Skipping {name}, which is a broken or circular link, or a special file.")
         else:
             self._paths[name] = path
-            return self._walk(path, scope)
+            return self._walk_directory(path, scope)
         return []
 
-    def _skip(self, name: str, path: Path, scope: _Scope) -> list[str]:
+    def _visit_ignored_entry(self, name: str, path: Path, scope: _Scope) -> list[str]:
         """Return the names to report for an ignored entry. With --project, .sparkdignore can still select files below it."""
         if not (self._is_project and path.is_dir() and any(file.has_exceptions for file in scope.sparkdignore_rules)):
             return [name]
         if not os.access(path, os.R_OK | os.X_OK) or os.path.realpath(path) in scope.ancestors:
             return [name]
         count = len(self._paths)
-        ignored = self._walk(path, scope)
+        ignored = self._walk_directory(path, scope)
         return ignored if len(self._paths) > count else [name]

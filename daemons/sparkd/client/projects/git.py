@@ -12,7 +12,7 @@ _REPOSITORY_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMM
 _SUBMODULE_MODE = "160000"
 
 
-def _run(directory: Path, *arguments: str) -> str | None:
+def _run_git(directory: Path, *arguments: str) -> str | None:
     """Return git's output, or None if git is missing or fails."""
     if not shutil.which("git"):
         return None
@@ -21,33 +21,33 @@ def _run(directory: Path, *arguments: str) -> str | None:
     return None if result.returncode else os.fsdecode(result.stdout).rstrip("\n")
 
 
-def find_top(directory: Path) -> Path | None:
+def find_work_tree_root(directory: Path) -> Path | None:
     """Return the top of the work tree that contains a directory."""
     return next((parent for parent in (directory, *directory.parents) if (parent / ".git").exists()), None)
 
 
 def ignores_case(directory: Path) -> bool:
     """Return whether ignore patterns match in any case, as in a clone on macOS."""
-    return _run(directory, "config", "--bool", "core.ignorecase") == "true"
+    return _run_git(directory, "config", "--bool", "core.ignorecase") == "true"
 
 
 def find_global_ignore_file(directory: Path) -> Path:
     """Return the path of the user's ignore file."""
     default = Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config", "git/ignore")
-    return directory / (_run(directory, "config", "--path", "core.excludesFile") or default)
+    return directory / (_run_git(directory, "config", "--path", "core.excludesFile") or default)
 
 
 def find_exclude_file(top: Path) -> Path:
     """Return the path of info/exclude, which a linked work tree shares with its repository."""
-    return top / (_run(top, "rev-parse", "--git-path", "info/exclude") or ".git/info/exclude")
+    return top / (_run_git(top, "rev-parse", "--git-path", "info/exclude") or ".git/info/exclude")
 
 
-def list_tracked(directory: Path) -> list[str] | None:
+def list_tracked_files(directory: Path) -> list[str] | None:
     """Return the tracked files, including those of submodules, or None if git fails."""
     return _list_files(directory, "--recurse-submodules")
 
 
-def list_untracked(directory: Path) -> list[str] | None:
+def list_untracked_files(directory: Path) -> list[str] | None:
     """Return the untracked files that are not ignored, or None if git fails. git enters neither links nor other repositories."""
     return _list_files(directory, "--others", "--exclude-standard")
 
@@ -59,14 +59,14 @@ def list_submodules(top: Path) -> frozenset[Path]:
 
 
 def _list_files(directory: Path, *options: str) -> list[str] | None:
-    output = _run(directory, "ls-files", "-z", *options)
+    output = _run_git(directory, "ls-files", "-z", *options)
     return None if output is None else output.split("\0")[:-1]
 
 
-def find_commit(directory: Path) -> str:
+def describe_head_commit(directory: Path) -> str:
     """Return the checked-out commit, followed by -dirty if the directory has uncommitted changes, or "" outside a repository."""
-    commit = _run(directory, "rev-parse", "--verify", "HEAD")
+    commit = _run_git(directory, "rev-parse", "--verify", "HEAD")
     if not commit:
         return ""
-    is_clean = _run(directory, "--no-optional-locks", "status", "--porcelain", "--untracked-files=normal", "--", ".") == ""
+    is_clean = _run_git(directory, "--no-optional-locks", "status", "--porcelain", "--untracked-files=normal", "--", ".") == ""
     return commit if is_clean else f"{commit}-dirty"

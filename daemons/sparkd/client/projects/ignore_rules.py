@@ -42,36 +42,36 @@ class IgnoreFile:
     #: The patterns that start with `!` and name an environment file. A general pattern such as `!*` does not include such a file.
     env_file_exceptions: GitIgnoreSpec
 
-    def excludes(self, path: Path, is_directory: bool) -> bool | None:
+    def excludes_path(self, path: Path, is_directory: bool) -> bool | None:
         """Return whether the last matching pattern excludes an entry, or None if no pattern matches."""
-        return self._evaluate(self.for_directories if is_directory else self.for_files, path)
+        return self._match_patterns(self.for_directories if is_directory else self.for_files, path)
 
     def includes_env_file(self, path: Path) -> bool:
         """Return whether a pattern such as `!.env` includes a file."""
-        return path.is_relative_to(self.base) and self._evaluate(self.env_file_exceptions, path) is False
+        return path.is_relative_to(self.base) and self._match_patterns(self.env_file_exceptions, path) is False
 
-    def _evaluate(self, patterns: GitIgnoreSpec, path: Path) -> bool | None:
+    def _match_patterns(self, patterns: GitIgnoreSpec, path: Path) -> bool | None:
         name = path.relative_to(self.base).as_posix() + _END
         return patterns.check_file(name.lower() if self.ignores_case else name).include
 
 
-def excludes(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> bool | None:
+def evaluate_ignore_files(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> bool | None:
     """Return the result of the last file that has a pattern for an entry, or None."""
     for file in reversed(files):
         if path != file.base and path.is_relative_to(file.base):
-            result = file.excludes(path, is_directory)
+            result = file.excludes_path(path, is_directory)
             if result is not None:
                 return result
     return None
 
 
-def read(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], None]) -> IgnoreFile:
+def read_ignore_file(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], None]) -> IgnoreFile:
     """Read an ignore file. `ignores_case` is git's setting, and does not apply to .sparkdignore. Raises BuildError."""
     is_sparkdignore = path.name == SPARKDIGNORE
     ignores_case = ignores_case and not is_sparkdignore
     text = read_text(path)
     if is_sparkdignore:
-        text = _strip_line_ends(text)
+        text = _strip_trailing_whitespace(text)
     for problem in _find_typos(path, text):
         if is_sparkdignore:
             raise BuildError(problem)
@@ -83,10 +83,10 @@ def read(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], Non
         base=base,
         is_sparkdignore=is_sparkdignore,
         ignores_case=ignores_case,
-        for_files=_compile(pattern for pattern in patterns if not pattern.endswith("/")),
-        for_directories=_compile(pattern.removesuffix("/") for pattern in patterns),
+        for_files=_compile_patterns(pattern for pattern in patterns if not pattern.endswith("/")),
+        for_directories=_compile_patterns(pattern.removesuffix("/") for pattern in patterns),
         has_exceptions=any(pattern.startswith("!") for pattern in patterns),
-        env_file_exceptions=_compile(filter(_is_env_file_exception, patterns)),
+        env_file_exceptions=_compile_patterns(filter(_is_env_file_exception, patterns)),
     )
 
 
@@ -105,12 +105,12 @@ def _find_typos(path: Path, text: str) -> Iterator[str]:
             yield f"{path}, line {number}: the pattern has no effect. {remedy}"
 
 
-def _strip_line_ends(text: str) -> str:
+def _strip_trailing_whitespace(text: str) -> str:
     """Return the text without invisible characters at the ends of lines. An escaped space is kept."""
     return "\n".join(line if line.endswith("\\ ") else line.rstrip() for line in text.splitlines())
 
 
-def _compile(patterns: Iterable[str]) -> GitIgnoreSpec:
+def _compile_patterns(patterns: Iterable[str]) -> GitIgnoreSpec:
     lines = []
     for pattern in patterns:
         negation = "!" if pattern.startswith("!") else ""
@@ -123,10 +123,10 @@ def _compile(patterns: Iterable[str]) -> GitIgnoreSpec:
         if glob.endswith("/**"):
             glob += "/*"
         lines.append(negation + glob + _END)
-    return GitIgnoreSpec.from_lines(filter(_is_valid, lines))
+    return GitIgnoreSpec.from_lines(filter(_is_valid_pattern, lines))
 
 
-def _is_valid(pattern: str) -> bool:
+def _is_valid_pattern(pattern: str) -> bool:
     """Return whether pathspec accepts a pattern. git ignores invalid patterns, such as those that end with a backslash."""
     try:
         GitIgnoreSpec.from_lines([pattern])

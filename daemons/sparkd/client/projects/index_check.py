@@ -15,24 +15,26 @@ from .tools import Tools
 
 def reject_conflicts(packages: Iterable[Package], lines: Iterable[Line], indexes: Sequence[str], tools: Tools) -> None:
     """Raise BuildError if several `indexes` have different packages under the name of a package for which `lines` have no hash."""
-    if tools.indexes.has_own_strategy or len(index_conflicts.select_compared(indexes)) < 2:
+    if tools.indexes.has_own_strategy or len(index_conflicts.select_indexes_to_compare(indexes)) < 2:
         return
     hashed = {line.name for line in lines if any(digest.startswith("sha256:") for digest in line.hashes)}
-    unverified = [package for package in packages if package.select("wheels", "sdist") and package.name not in hashed]
+    unverified = [package for package in packages if package.select_locations("wheels", "sdist") and package.name not in hashed]
     # The same files need no second check, so a submission also works while an index is unreachable.
-    entry = tools.cache.entry("compared", list(map(urls.remove_login, indexes)), pylock.render_without_logins(unverified))
+    entry = tools.cache.entry_path("compared", list(map(urls.remove_login, indexes)), pylock.render_without_logins(unverified))
     if not entry.is_file():
         versions = [(package.name, package.version) for package in unverified]
-        conflict = index_conflicts.describe_conflict(versions, indexes, partial(_query, tools))
+        conflict = index_conflicts.describe_conflict(versions, indexes, partial(_query_index, tools))
         if conflict:
             raise BuildError(conflict)
-    tools.cache.store(entry, "")
+    tools.cache.store_entry(entry, "")
 
 
-def _query(tools: Tools, index: str, requirement: str) -> str:
-    options = [*index_conflicts.QUERY_ARGUMENTS, f"--python={tools.python}", f"--python-version={tools.platform.python}"]
+def _query_index(tools: Tools, index: str, requirement: str) -> str:
+    options = [*index_conflicts.QUERY_ARGUMENTS, f"--python={tools.build_interpreter}", f"--python-version={tools.platform.python}"]
     try:
-        return tools.uv("compare the indexes", "pip compile", options, stdin=requirement, variables=index_conflicts.query_variables(index))
+        return tools.run_uv(
+            "compare the indexes", "pip compile", options, stdin=requirement, variables=index_conflicts.uv_query_environment(index)
+        )
     except ToolError as error:
         if index_conflicts.NO_SOLUTION in error.output:
             return error.output

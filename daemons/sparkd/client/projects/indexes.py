@@ -14,8 +14,8 @@ from pathlib import Path
 from types import MappingProxyType
 
 from ...shared import pip_config
-from ...shared.index_conflicts import PYPI, STRATEGY_VARIABLE, is_pypi, is_pytorch
-from ...shared.secret_keys import public_url, redact_urls
+from ...shared.index_conflicts import PYPI, STRATEGY_VARIABLE, is_pypi_url, is_pytorch_index
+from ...shared.secret_keys import redact_urls, strip_url_secrets
 from . import manifests, requirements_file, urls
 from .documents import Table, read_toml
 from .errors import BuildError
@@ -50,15 +50,15 @@ class Indexes:
     #: Pairs of an index URL and a status that means a missing package there, from uv's setting ignore-error-codes.
     ignored_statuses: tuple[tuple[str, int], ...]
 
-    def uv_variables(self, with_pip_indexes: bool) -> dict[str, str]:
+    def uv_env_variables(self, with_pip_indexes: bool) -> dict[str, str]:
         """Return the settings as uv's environment variables. A command line would expose the logins."""
         settings = {key: value for key, value in self.pip.items() if with_pip_indexes or key not in pip_config.INDEX_SETTINGS}
-        variables = pip_config.uv_variables(settings)
+        variables = pip_config.to_uv_environment(settings)
         if self.strategy and with_pip_indexes:
             variables["UV_INDEX_STRATEGY"] = self.strategy
         return variables
 
-    def resolver_variables(self) -> dict[str, str]:
+    def resolver_env_variables(self) -> dict[str, str]:
         """Return the variables that apply only to the job's packages, and not to build backends or other tools."""
         variables = {}
         if self.constraints:
@@ -67,15 +67,15 @@ class Indexes:
             variables["UV_PRERELEASE"] = "allow"
         return variables
 
-    def build_variables(self) -> dict[str, str]:
+    def build_backend_env_variables(self) -> dict[str, str]:
         """Return the variables for build requirements, which come from the first index that has them, starting with private indexes."""
         if not self.strategy:
             return {}
         # PyTorch's index is last, because it has old copies of packages such as setuptools.
-        order = sorted(self.search_order, key=lambda url: (is_pytorch(url), is_pypi(url)))
+        order = sorted(self.search_order, key=lambda url: (is_pytorch_index(url), is_pypi_url(url)))
         return {"UV_INDEX": " ".join(order), STRATEGY_VARIABLE: "first-index"}
 
-    def pin_variables(self, locked_indexes: Sequence[str]) -> dict[str, str]:
+    def locked_version_env_variables(self, locked_indexes: Sequence[str]) -> dict[str, str]:
         """Return the variables with which uv finds the files of locked versions. A lock's indexes precede the configured indexes."""
         if locked_indexes:
             return {"UV_INDEX": " ".join(locked_indexes), "UV_INDEX_STRATEGY": FIRST_MATCH}
@@ -92,22 +92,24 @@ def _is_index_variable(name: str) -> bool:
     return name.startswith("UV_") and ("INDEX" in name or "LINKS" in name) and "PASSWORD" not in name
 
 
-def collect_indexes(project: Project, notice: Notice) -> Indexes:
+def collect_index_settings(project: Project, notice: Notice) -> Indexes:
     """Return the settings of a build. The project's files take precedence over pip's configuration."""
     configured = _read_pip_settings(notice)
     constraints = () if project.kind is SourceKind.LOCK else _find_constraints(configured)
-    constraint_files = [requirements_file.read(Path(urls.path_of(url))) for url in constraints if url.startswith("file:")]
+    constraint_files = [
+        requirements_file.read_with_includes(Path(urls.decoded_path(url))) for url in constraints if url.startswith("file:")
+    ]
     files = [*constraint_files, project.requirements_file]
     lines = [line for file in files for line in file.lines]
     uv_settings = _read_all_uv_settings(project.root)
     if project.kind is SourceKind.SCRIPT:
-        uv_settings.append(read_toml(project.source).table("tool.uv"))
+        uv_settings.append(read_toml(project.source).get_table("tool.uv"))
 
     pip = _apply_index_url(configured, project, notice)
     pip["trusted-host"] = " ".join([pip.get("trusted-host", ""), *(host for line in lines for host in line.trusted_hosts)])
     if _has_default_uv_index(project):
         pip.pop("index-url", None)
-    strategy = _select_strategy(project, pip, lines, uv_settings, notice)
+    strategy = _select_index_strategy(project, pip, lines, uv_settings, notice)
     extra_indexes = _list_extra_indexes(pip, lines) if strategy else []
     allows_prereleases = _allows_prereleases(project, pip, lines, uv_settings)
 
@@ -119,13 +121,13 @@ def collect_indexes(project: Project, notice: Notice) -> Indexes:
     return Indexes(
         pip=MappingProxyType(pip),
         strategy=strategy,
-        has_own_strategy=bool(os.environ.get(STRATEGY_VARIABLE)) or any(table.has("index-strategy") for table in uv_settings),
+        has_own_strategy=bool(os.environ.get(STRATEGY_VARIABLE)) or any(table.has_key("index-strategy") for table in uv_settings),
         search_order=(*extra_indexes, _find_main_index(pip, project, uv_settings)),
         logins=_collect_logins(project, files, configured),
         constraints=(*constraints, *os.environ.get("UV_CONSTRAINT", "").split()),
         allows_prereleases=allows_prereleases,
         fingerprint="\n".join(fingerprint),
-        ignored_statuses=_find_ignored_statuses(uv_settings),
+        ignored_statuses=_find_ignored_http_statuses(uv_settings),
     )
 
 
@@ -134,7 +136,7 @@ def _read_pip_settings(notice: Notice) -> dict[str, str]:
     if path and not Path(path).exists():
         notice(f"warning: PIP_CONFIG_FILE names {path}, which does not exist. Packages may come from the public index.")
     try:
-        return pip_config.read(os.environ, "install")
+        return pip_config.read_pip_settings(os.environ, "install")
     except ValueError as error:
         raise BuildError(str(error)) from None
 
@@ -146,12 +148,12 @@ def _apply_index_url(configured: Mapping[str, str], project: Project, notice: No
     if not urls.is_url(index_url):
         return pip
     if project.packages_only and pip.get("index-url", index_url) != index_url:
-        used = public_url(pip["index-url"])
+        used = strip_url_secrets(pip["index-url"])
         notice(f"warning: pip's index {used} replaces the index in {project.source_name}. To use the file's index, pass --project.")
         return pip
     pip["index-url"] = index_url
     replaced = pip.pop("extra-index-url", "").split()  # In pip, --index-url replaces all earlier indexes.
-    unused = set(map(public_url, replaced)) - set(map(public_url, project.requirements_file.locations))
+    unused = set(map(strip_url_secrets, replaced)) - set(map(strip_url_secrets, project.requirements_file.urls_and_paths))
     for url in sorted(unused):
         remedy = "To use both, add --extra-index-url after that line."
         notice(f"As in pip, --index-url in {project.source_name} replaces the configured extra index {url}. {remedy}")
@@ -190,14 +192,14 @@ def _read_all_uv_settings(root: Path) -> list[Table]:
         for directory in (root, *root.parents, *(Path(base, "uv") for base in (user, *system, "/etc"))):
             with contextlib.suppress(BuildError, OSError):  # uv reports an invalid file if it needs that file.
                 tables.append(manifests.read_uv_settings(directory))
-    return tables + [table.table("pip") for table in tables]
+    return tables + [table.get_table("pip") for table in tables]
 
 
-def _find_ignored_statuses(uv_settings: Sequence[Table]) -> tuple[tuple[str, int], ...]:
+def _find_ignored_http_statuses(uv_settings: Sequence[Table]) -> tuple[tuple[str, int], ...]:
     ignored = []
     for table in uv_settings:
-        for index in table.tables("index"):
-            ignored += [(index.text("url"), status) for status in index.integers("ignore-error-codes")]
+        for index in table.get_tables("index"):
+            ignored += [(index.get_string("url"), status) for status in index.get_integers("ignore-error-codes")]
     return tuple(ignored)
 
 
@@ -205,13 +207,13 @@ def _has_default_uv_index(project: Project) -> bool:
     if project.packages_only:
         return False
     settings = manifests.read_uv_settings(project.root)
-    return settings.has("index-url") or any(index.get("default") for index in settings.tables("index"))
+    return settings.has_key("index-url") or any(index.get_value("default") for index in settings.get_tables("index"))
 
 
 def _list_extra_indexes(pip: Mapping[str, str], lines: Sequence[Line]) -> list[str]:
-    if pip_config.is_enabled(pip, "no-index") or any(line.disables_indexes for line in lines):
+    if pip_config.is_setting_enabled(pip, "no-index") or any(line.disables_indexes for line in lines):
         return []
-    extra_indexes = pip_config.uv_variables(pip).get("UV_EXTRA_INDEX_URL", "").split()
+    extra_indexes = pip_config.to_uv_environment(pip).get("UV_EXTRA_INDEX_URL", "").split()
     for line in lines:
         extra_indexes += line.extra_index_urls
     return extra_indexes
@@ -219,22 +221,24 @@ def _list_extra_indexes(pip: Mapping[str, str], lines: Sequence[Line]) -> list[s
 
 def _find_main_index(pip: Mapping[str, str], project: Project, uv_settings: Sequence[Table]) -> str:
     """Return the index that uv searches last."""
-    candidates = [os.environ.get("UV_DEFAULT_INDEX"), os.environ.get("UV_INDEX_URL"), pip_config.uv_variables(pip).get("UV_INDEX_URL")]
+    candidates = [os.environ.get("UV_DEFAULT_INDEX"), os.environ.get("UV_INDEX_URL"), pip_config.to_uv_environment(pip).get("UV_INDEX_URL")]
     candidates.append(project.requirements_file.index_url)
     for table in uv_settings:
-        candidates += [index.text("url") for index in table.tables("index") if index.get("default")]
-        candidates.append(table.text("index-url"))
+        candidates += [index.get_string("url") for index in table.get_tables("index") if index.get_value("default")]
+        candidates.append(table.get_string("index-url"))
     return next(filter(None, candidates), PYPI)
 
 
-def _select_strategy(project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table], notice: Notice) -> str:
+def _select_index_strategy(
+    project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table], notice: Notice
+) -> str:
     """Return the strategy for pip's extra indexes, or "" if there are none or uv's own settings order the indexes.
 
     Both strategies could replace a private package with a public package, which `index_check` prevents. For the versions of a lock,
-    `Indexes.pin_variables` overrides the result.
+    `Indexes.locked_version_env_variables` overrides the result.
     """
     has_uv_variables = any(map(os.environ.get, ("UV_INDEX", "UV_EXTRA_INDEX_URL", "UV_INDEX_STRATEGY")))
-    if has_uv_variables or any(map(_orders_indexes, uv_settings)):
+    if has_uv_variables or any(map(_has_index_priority_settings, uv_settings)):
         return ""
     # A remote file may name an index that `index_check` cannot compare. By default, uv takes a package from the first index that has it.
     if not _list_extra_indexes(pip, lines) or any(urls.is_url(line.include) for line in lines):
@@ -247,24 +251,24 @@ def _select_strategy(project: Project, pip: Mapping[str, str], lines: Sequence[L
     return FIRST_MATCH
 
 
-def _orders_indexes(uv_settings: Table) -> bool:
+def _has_index_priority_settings(uv_settings: Table) -> bool:
     """Return whether uv's settings have a strategy, or an index that precedes the default index."""
-    if uv_settings.get("index-strategy") or uv_settings.get("extra-index-url"):
+    if uv_settings.get_value("index-strategy") or uv_settings.get_value("extra-index-url"):
         return True
-    return any(not index.get("default") for index in uv_settings.tables("index"))
+    return any(not index.get_value("default") for index in uv_settings.get_tables("index"))
 
 
 def _allows_prereleases(project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table]) -> bool:
-    is_set_for_uv = "UV_PRERELEASE" in os.environ or any(table.has("prerelease") for table in uv_settings)
+    is_set_for_uv = "UV_PRERELEASE" in os.environ or any(table.has_key("prerelease") for table in uv_settings)
     if project.kind is not SourceKind.REQUIREMENTS or is_set_for_uv:
         return False
-    return pip_config.is_enabled(pip, "pre") or any(line.allows_prereleases for line in lines)
+    return pip_config.is_setting_enabled(pip, "pre") or any(line.allows_prereleases for line in lines)
 
 
 def _collect_logins(project: Project, files: Sequence[RequirementsFile], pip: Mapping[str, str]) -> tuple[str, ...]:
-    locations = [location for file in files for location in file.locations]
+    locations = [location for file in files for location in file.urls_and_paths]
     if project.kind is SourceKind.SCRIPT or project.source.name == "pyproject.toml":
-        locations += map(os.path.expandvars, manifests.find_logins(read_toml(project.source)))
+        locations += map(os.path.expandvars, manifests.find_urls_with_logins(read_toml(project.source)))
     for value in pip.values():
         locations += value.split()
-    return urls.select_logins(locations) + project.manifest.logins
+    return urls.select_urls_with_logins(locations) + project.manifest.logins

@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 
-def _activate() -> None:
+def _add_project_to_search_paths() -> None:
     """Extend sys.path and PATH, as a virtual environment would."""
     root = Path(__file__).absolute().parent
     paths = json.loads((root / ".sparkd/paths.json").read_text())
@@ -21,7 +21,7 @@ def _activate() -> None:
     packages = [path for path in sys.path[position:] if Path(path).name in ("packages", "__packages__")][:1]
     sys.path.insert(position, project_site)
     # As in an editable installation, a source file that is not packaged hides neither a dependency nor the standard library.
-    position = _find_host_packages()
+    position = _host_packages_position()
     sys.path[position:position] = [str(root / name) for name in paths["first"] if name != "."]
     for directory in (project_site, *packages):
         site.addsitedir(directory)  # PYTHONPATH alone does not apply .pth files.
@@ -29,16 +29,16 @@ def _activate() -> None:
     commands = [f"{directory}/bin" for directory in (project_site, *packages)]
     os.environ["PATH"] = os.pathsep.join(dict.fromkeys(commands + os.get_exec_path()))
     os.environ["SPARKD_PYTHON"] = sys.executable
-    _run_hidden_sitecustomize()
+    _run_shadowed_sitecustomize()
 
 
-def _find_host_packages() -> int:
+def _host_packages_position() -> int:
     """Return the position in sys.path at which the host's packages begin."""
     directories = {*site.getsitepackages(), site.getusersitepackages()}
     return next((position for position, path in enumerate(sys.path) if path in directories), len(sys.path))
 
 
-def _run_hidden_sitecustomize() -> None:
+def _run_shadowed_sitecustomize() -> None:
     """Run the sitecustomize module of the project or of the host, which this file hides."""
     others = [path for path in sys.path if not Path(path, ".sparkd/paths.json").exists()]
     hidden = importlib.machinery.PathFinder.find_spec(__name__, others)
@@ -47,4 +47,4 @@ def _run_hidden_sitecustomize() -> None:
 
 
 if __name__ == "sitecustomize":
-    _activate()
+    _add_project_to_search_paths()

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 
-def _start(name: str, *arguments: str) -> None:
+def _exec_command(name: str, *arguments: str) -> None:
     """Replace this process with the command. Python scripts get the interpreter explicitly, because the disk may be mounted noexec."""
     places = [Path(directory, name) for directory in (*(() if "/" in name else os.get_exec_path()), Path.cwd())]
     command = [str(next(filter(os.path.isfile, places), name))]
@@ -26,4 +26,4 @@ def _start(name: str, *arguments: str) -> None:
 
 
 if __name__ == "__main__":
-    _start(*sys.argv[1:])
+    _exec_command(*sys.argv[1:])

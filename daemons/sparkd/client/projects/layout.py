@@ -29,25 +29,25 @@ _SCRIPT = "#!/usr/bin/env python3\nimport pkgutil, sys\nif __name__ == '__main__
 _PYTHON = '#!/bin/sh\nexec "$SPARKD_PYTHON" "$@"\n'
 
 
-def added_files(build: Build, selected: Files, script: Path | None, cache: Cache, notice: Notice) -> dict[str, Path]:
+def prepare_additional_files(build: Build, selected: Files, script: Path | None, cache: Cache, notice: Notice) -> dict[str, Path]:
     """Return the files to upload in addition to the selected files.
 
     Code in the project runs in place, as with `uv run`, so that paths relative to `__file__` work.
     """
     root = build.project.root
-    added = _write_commands(build.project.manifest, cache)
+    added = _write_command_scripts(build.project.manifest, cache)
     import_roots = []
     for directory in build.built:
         source = directory.source
         unignored = selected if source == root else select_files(source, notice, is_project=True)
-        for top, files in _group_by_top_level(installing.list_files(directory.installed)).items():
+        for top, files in _group_by_top_level_module(installing.list_installed_files(directory.installed)).items():
             import_root = _find_import_root(root, source, selected, top, files)
             if import_root:
                 import_roots.append(str(import_root))
                 added |= _select_ignored_modules(root, import_root, selected, files)
             else:
-                added |= _select_site_files(root, source, selected, unignored, files, notice)
-    added[".sparkd/paths.json"] = _write_paths(root, import_roots, script, cache)
+                added |= _select_site_packages_files(root, source, selected, unignored, files, notice)
+    added[".sparkd/paths.json"] = _write_import_paths_file(root, import_roots, script, cache)
     if "sitecustomize.py" in selected.paths:
         added[f"{SITE}/sitecustomize.py"] = selected.paths["sitecustomize.py"]
     added["sitecustomize.py"] = Path(__file__).with_name("job_site.py")
@@ -55,26 +55,26 @@ def added_files(build: Build, selected: Files, script: Path | None, cache: Cache
     return added
 
 
-def _write_commands(manifest: Manifest, cache: Cache) -> dict[str, Path]:
+def _write_command_scripts(manifest: Manifest, cache: Cache) -> dict[str, Path]:
     """Write the commands that exist even if the project is not built."""
     texts = {"python": _PYTHON, "python3": _PYTHON}
     texts |= {name: _SCRIPT.format(function) for name, function in manifest.scripts}
     commands = {}
     for name, text in texts.items():
-        path = cache.write_temporary("script", text)
+        path = cache.write_temporary_file("script", text)
         path.chmod(0o755)
         commands[f"{SITE}/bin/{name}"] = path
     return commands
 
 
-def _write_paths(root: Path, import_roots: list[str], script: Path | None, cache: Cache) -> Path:
+def _write_import_paths_file(root: Path, import_roots: list[str], script: Path | None, cache: Cache) -> Path:
     fallbacks = ["src"]
     if script and script.is_relative_to(root):
         fallbacks.insert(0, os.path.relpath(script.parent, root))
-    return cache.write_temporary("paths", json.dumps({"first": list(dict.fromkeys(import_roots)), "last": fallbacks}))
+    return cache.write_temporary_file("paths", json.dumps({"first": list(dict.fromkeys(import_roots)), "last": fallbacks}))
 
 
-def _group_by_top_level(files: Mapping[str, Path]) -> dict[str, dict[str, Path]]:
+def _group_by_top_level_module(files: Mapping[str, Path]) -> dict[str, dict[str, Path]]:
     groups: dict[str, dict[str, Path]] = {}
     for name, path in files.items():
         groups.setdefault(name.partition("/")[0], {})[name] = path
@@ -100,17 +100,17 @@ def _has_same_files(directory: Path, files: Mapping[str, Path]) -> bool:
 def _select_ignored_modules(root: Path, import_root: Path, selected: Files, files: Mapping[str, Path]) -> dict[str, Path]:
     """Return the modules that git ignores although the package needs them, such as a generated _version.py."""
     modules = [str(import_root / name) for name in files if name.endswith(".py")]
-    return {name: root / name for name in modules if name not in selected.paths and not selected.is_barred(name)}
+    return {name: root / name for name in modules if name not in selected.paths and not selected.is_output_or_sparkdignored(name)}
 
 
-def _select_site_files(
+def _select_site_packages_files(
     root: Path, source: Path, selected: Files, unignored: Files, files: Mapping[str, Path], notice: Notice
 ) -> dict[str, Path]:
     """Return installed files by their names in SITE. A build can include ignored files of `source`, such as .env, which are left out."""
     site_files = {}
     for name, path in files.items():
         origins = [origin for origin in (name, f"src/{name}") if (source / origin).exists()]
-        if any(selected.is_barred(os.path.relpath(source / origin, root)) for origin in origins):
+        if any(selected.is_output_or_sparkdignored(os.path.relpath(source / origin, root)) for origin in origins):
             continue
         if not origins or name.endswith(".py") or any(origin in unignored.paths for origin in origins):
             site_files[f"{SITE}/{name}"] = path
@@ -119,7 +119,7 @@ def _select_site_files(
     return site_files
 
 
-def check_command(command: str, files: Mapping[str, Path], archive: Path) -> None:
+def check_command_exists(command: str, files: Mapping[str, Path], archive: Path) -> None:
     """Raise BuildError if a command is neither in the project, nor in its packages, nor on this machine."""
     commands = {name.removeprefix(f"{SITE}/bin/") for name in files if name.startswith(f"{SITE}/bin/")}
     if command in commands or command in files or "/" in command or shutil.which(command):

@@ -18,13 +18,13 @@ from .tools import Tools
 from .values import Locked, Project
 
 
-def read(project: Project, tools: Tools) -> Locked:
+def read_lock(project: Project, tools: Tools) -> Locked:
     """Return the locked packages that apply to the workers."""
     lock = read_toml(project.source)
     if not lock.content:
         project.reject_or_warn(f"{project.source} is empty. Delete it, and run `{lock_command(project, tools.platform)}`.", tools.notice)
     packages = select_packages(lock, project.source.parent, project.selection, tools.platform)
-    _check_wheels(project, packages, tools)
+    _check_wheel_platforms(project, packages, tools)
     return Locked(packages=packages, is_checked=False)
 
 
@@ -37,20 +37,20 @@ def lock_command(project: Project, platform: Platform) -> str:
     return shlex.join(["uv", "pip", "compile", source, *options])
 
 
-def _check_wheels(project: Project, packages: tuple[Package, ...], tools: Tools) -> None:
+def _check_wheel_platforms(project: Project, packages: tuple[Package, ...], tools: Tools) -> None:
     """Detect a lock that was written for another platform, and therefore omits the wheels for the workers."""
     supported = tools.platform.wheel_tags()
     for package in packages:
-        wheels = package.select("wheels")
-        if not wheels or any(_is_supported(wheel.file_name, supported) for wheel in wheels):
+        wheels = package.select_locations("wheels")
+        if not wheels or any(_is_wheel_supported(wheel.file_name, supported) for wheel in wheels):
             continue
-        if package.select("sdist") and not _index_has_wheel(package, tools):  # A new lock would not differ.
+        if package.select_locations("sdist") and not _index_has_wheel(package, tools):  # A new lock would not differ.
             continue
         problem = f"{project.source_name} has wheels of {package.name} {package.version}, but none for {tools.platform}."
         project.reject_or_warn(f"{problem} Run `{lock_command(project, tools.platform)}`, and submit again.", tools.notice)
 
 
-def _is_supported(wheel_name: str, supported: frozenset[Tag]) -> bool:
+def _is_wheel_supported(wheel_name: str, supported: frozenset[Tag]) -> bool:
     try:
         *_, tags = parse_wheel_filename(wheel_name)
     except InvalidWheelFilename:  # uv accepts or reports the name.
@@ -61,7 +61,7 @@ def _is_supported(wheel_name: str, supported: frozenset[Tag]) -> bool:
 def _index_has_wheel(package: Package, tools: Tools) -> bool:
     query = uv_resolver.Query(package.name, ("--no-deps",), f"{package.name}=={package.version}")
     try:
-        uv_resolver.run(query.require_wheel(package.name), tools)
+        uv_resolver.run_pip_compile(query.require_wheel(package.name), tools)
     except ToolError:
         return False
     return True
@@ -70,9 +70,9 @@ def _index_has_wheel(package: Package, tools: Tools) -> bool:
 def select_packages(lock: Table, base: Path, selection: Selection, platform: Platform) -> tuple[Package, ...]:
     """Return the packages whose markers hold. Relative paths start at `base`."""
     extras = frozenset(selection.extras)
-    groups = frozenset(lock.texts("default-groups") + selection.groups)
+    groups = frozenset(lock.get_strings("default-groups") + selection.groups)
     packages = []
-    for entry in lock.tables("packages"):
-        if platform.matches(entry.text("marker"), extras=extras, dependency_groups=groups):
+    for entry in lock.get_tables("packages"):
+        if platform.satisfies_marker(entry.get_string("marker"), extras=extras, dependency_groups=groups):
             packages.append(pylock.parse_package(entry, base))
     return tuple(packages)

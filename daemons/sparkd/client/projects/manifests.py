@@ -55,64 +55,72 @@ class Manifest:
     logins: tuple[str, ...] = ()
 
 
-def read(root: Path) -> Manifest:
+def read_manifest(root: Path) -> Manifest:
     """Read the declarations of the project in a directory."""
     pyproject = read_toml(root / "pyproject.toml")
-    optional = _read_optional(root, pyproject)
-    default_groups = pyproject.texts("tool.uv.default-groups")
-    if pyproject.text("tool.uv.default-groups") == "all":
+    optional = _read_extras_and_groups(root, pyproject)
+    default_groups = pyproject.get_strings("tool.uv.default-groups")
+    if pyproject.get_string("tool.uv.default-groups") == "all":
         default_groups = optional.groups
-    scripts = {**pyproject.table("tool.poetry.scripts").content, **pyproject.table("project.scripts").content}
+    scripts = {**pyproject.get_table("tool.poetry.scripts").content, **pyproject.get_table("project.scripts").content}
     return Manifest(
-        name=pyproject.text("project.name"),
+        name=pyproject.get_string("project.name"),
         is_package=_is_package(root, pyproject),
-        has_project_table=pyproject.has("project"),
-        dependencies=pyproject.texts("project.dependencies"),
-        has_dynamic_dependencies="dependencies" in pyproject.texts("project.dynamic"),
-        python_ranges=_python_ranges(pyproject),
+        has_project_table=pyproject.has_key("project"),
+        dependencies=pyproject.get_strings("project.dependencies"),
+        has_dynamic_dependencies="dependencies" in pyproject.get_strings("project.dynamic"),
+        python_ranges=_read_python_ranges(pyproject),
         optional=optional,
         default_groups=tuple(name for name in default_groups if name != "dev"),
         scripts=tuple((name, function) for name, function in scripts.items() if isinstance(function, str)),
-        has_uv_sources=bool(pyproject.names("tool.uv.sources")),
-        uses_poetry=bool(pyproject.names("tool.poetry")),
-        has_poetry_dependencies=any(name != "python" for name in pyproject.names("tool.poetry.dependencies")),
-        has_poetry_indexes=bool(pyproject.tables("tool.poetry.source")),
-        logins=find_logins(pyproject),
+        has_uv_sources=bool(pyproject.get_table_keys("tool.uv.sources")),
+        uses_poetry=bool(pyproject.get_table_keys("tool.poetry")),
+        has_poetry_dependencies=any(name != "python" for name in pyproject.get_table_keys("tool.poetry.dependencies")),
+        has_poetry_indexes=bool(pyproject.get_tables("tool.poetry.source")),
+        logins=find_urls_with_logins(pyproject),
     )
 
 
 def _is_package(root: Path, pyproject: Table) -> bool:
     for switch in ("tool.uv.package", "tool.poetry.package-mode", "tool.pdm.distribution"):
-        value = pyproject.get(switch)
+        value = pyproject.get_value(switch)
         if isinstance(value, bool):
             return value
     # A script that prepares a database or a machine can also have this name.
     setup = read_text(root / "setup.py") if (root / "setup.py").is_file() else ""
     if "setuptools" in setup or "distutils" in setup:
         return True
-    has_metadata = pyproject.has("project") or pyproject.names("tool.poetry") or (root / "setup.cfg").is_file()
-    has_backend = pyproject.has("build-system") or pyproject.names("tool.setuptools")
+    has_metadata = pyproject.has_key("project") or pyproject.get_table_keys("tool.poetry") or (root / "setup.cfg").is_file()
+    has_backend = pyproject.has_key("build-system") or pyproject.get_table_keys("tool.setuptools")
     return bool(has_metadata and has_backend)
 
 
-def _read_optional(root: Path, pyproject: Table) -> Selection:
+def _read_extras_and_groups(root: Path, pyproject: Table) -> Selection:
     pipfile = read_toml(root / "Pipfile")
     pylock = read_toml(root / "pylock.toml")
-    extras = {*pyproject.names("project.optional-dependencies"), *pyproject.names("tool.poetry.extras"), *pylock.texts("extras")}
-    groups = {*pyproject.names("dependency-groups"), *pyproject.names("tool.poetry.group"), *pylock.texts("dependency-groups")}
-    if pyproject.get("tool.uv.dev-dependencies") or pyproject.get("tool.poetry.dev-dependencies"):
+    extras = {
+        *pyproject.get_table_keys("project.optional-dependencies"),
+        *pyproject.get_table_keys("tool.poetry.extras"),
+        *pylock.get_strings("extras"),
+    }
+    groups = {
+        *pyproject.get_table_keys("dependency-groups"),
+        *pyproject.get_table_keys("tool.poetry.group"),
+        *pylock.get_strings("dependency-groups"),
+    }
+    if pyproject.get_value("tool.uv.dev-dependencies") or pyproject.get_value("tool.poetry.dev-dependencies"):
         groups.add("dev")
     for section, packages in pipfile.content.items():
         if packages and section not in _PIPFILE_SECTIONS:
             groups.add("dev" if section == "dev-packages" else section)
-    groups -= {"main", *pylock.texts("default-groups")}
+    groups -= {"main", *pylock.get_strings("default-groups")}
     return Selection(tuple(sorted(extras)), tuple(sorted(groups)))
 
 
-def _python_ranges(pyproject: Table) -> tuple[str, ...]:
-    if pyproject.text("project.requires-python"):
-        return (pyproject.text("project.requires-python"),)
-    alternatives = pyproject.text("tool.poetry.dependencies.python").split("|")
+def _read_python_ranges(pyproject: Table) -> tuple[str, ...]:
+    if pyproject.get_string("project.requires-python"):
+        return (pyproject.get_string("project.requires-python"),)
+    alternatives = pyproject.get_string("tool.poetry.dependencies.python").split("|")
     return tuple(_convert_poetry_range(text) for text in alternatives if text)
 
 
@@ -130,39 +138,39 @@ def _convert_poetry_range(text: str) -> str:
     return ",".join(clauses)
 
 
-def find_logins(document: Table) -> tuple[str, ...]:
+def find_urls_with_logins(document: Table) -> tuple[str, ...]:
     """Return the URLs with a login that a document has as values or in its requirements."""
     locations = []
-    for text in document.all_texts():
+    for text in document.walk_strings():
         requirement = parse_requirement(text)
         locations.append(requirement.url if requirement and requirement.url else text)
-    return urls.select_logins(locations)
+    return urls.select_urls_with_logins(locations)
 
 
-def read_declared(path: Path, selection: Selection) -> tuple[Requirement, ...]:
+def read_declared_requirements(path: Path, selection: Selection) -> tuple[Requirement, ...]:
     """Return the requirements that a file in FILE_NAMES shows without a build."""
     if path.name == "setup.py":
         return parse_requirements(_read_setup_py(path))
     if path.name == "setup.cfg":
         return parse_requirements(_read_setup_cfg(path, "install_requires").splitlines())
     pyproject = read_toml(path)
-    texts = list(pyproject.texts("project.dependencies"))
-    texts += _expand(pyproject.table("project.optional-dependencies"), selection.extras)
-    texts += _expand(pyproject.table("dependency-groups"), selection.groups)
+    texts = list(pyproject.get_strings("project.dependencies"))
+    texts += _expand_group_requirements(pyproject.get_table("project.optional-dependencies"), selection.extras)
+    texts += _expand_group_requirements(pyproject.get_table("dependency-groups"), selection.groups)
     if "dev" in selection.groups:
-        texts += pyproject.texts("tool.uv.dev-dependencies")
+        texts += pyproject.get_strings("tool.uv.dev-dependencies")
     return parse_requirements(texts)
 
 
-def _expand(groups: Table, selected: tuple[str, ...]) -> list[str]:
+def _expand_group_requirements(groups: Table, selected: tuple[str, ...]) -> list[str]:
     """Return the requirements of the selected extras or groups, and of the groups that they include."""
     unread = {canonicalize_name(name): name for name in groups.content}
     pending = list(selected)
     texts: list[str] = []
     while pending:
         name = unread.pop(canonicalize_name(pending.pop()), "")
-        texts += groups.texts(name)
-        pending += [entry.text("include-group") for entry in groups.tables(name)]
+        texts += groups.get_strings(name)
+        pending += [entry.get_string("include-group") for entry in groups.get_tables(name)]
     return texts
 
 
@@ -188,7 +196,7 @@ def _read_setup_cfg(path: Path, option: str) -> str:
 def read_python_range(path: Path) -> str:
     """Return the Python range of a script, a lock or a pyproject.toml, or ""."""
     document = read_toml(path)
-    return document.text("requires-python") or document.text("project.requires-python")
+    return document.get_string("requires-python") or document.get_string("project.requires-python")
 
 
 def read_setup_python_range(root: Path) -> str:
@@ -201,14 +209,14 @@ def read_setup_python_range(root: Path) -> str:
 def read_uv_settings(directory: Path) -> Table:
     """Return the settings for uv in a directory."""
     settings = read_toml(directory / "uv.toml")
-    return settings if settings.content else read_toml(directory / "pyproject.toml").table("tool.uv")
+    return settings if settings.content else read_toml(directory / "pyproject.toml").get_table("tool.uv")
 
 
 def is_workspace_member(root: Path, workspace: Path) -> bool:
     """Return whether the project in `root` belongs to the uv workspace in a parent directory."""
-    settings = read_toml(workspace / "pyproject.toml").table("tool.uv.workspace")
+    settings = read_toml(workspace / "pyproject.toml").get_table("tool.uv.workspace")
 
     def is_listed(key: str) -> bool:
-        return any(root in workspace.glob(pattern) for pattern in settings.texts(key) if pattern != ".")
+        return any(root in workspace.glob(pattern) for pattern in settings.get_strings(key) if pattern != ".")
 
     return is_listed("members") and not is_listed("exclude")

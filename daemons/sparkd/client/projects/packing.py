@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
 
-if TYPE_CHECKING:  # --working-dir needs only `pack`, and starts faster without these modules.
+if TYPE_CHECKING:  # --working-dir needs only `write_reproducible_zip`, and starts faster without these modules.
     from .cache import Cache
     from .values import Installation
 
@@ -18,13 +18,13 @@ def pack_installation(installation: Installation, cache: Cache) -> Path:
     """Return the cached archive of an installation. Write the archive if it is missing."""
     if installation.cached_archive:
         return installation.cached_archive
-    archive = cache.scratch() / "packages.zip"
+    archive = cache.create_temporary_directory() / "packages.zip"
     with archive.open("wb") as file:
-        pack(dict(installation.files), file)
+        write_reproducible_zip(dict(installation.files), file)
     return cache.store_archive(installation.key, archive)
 
 
-def pack(files: Mapping[str, Path], target: IO[bytes]) -> None:
+def write_reproducible_zip(files: Mapping[str, Path], target: IO[bytes]) -> None:
     """Write a zip archive without times or owners. Raises OSError."""
     with zipfile.ZipFile(target, "w") as archive:
         for name, path in sorted(files.items()):

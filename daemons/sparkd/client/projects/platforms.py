@@ -11,9 +11,9 @@ from packaging.markers import Marker
 from packaging.requirements import Requirement
 from packaging.version import Version
 
-from ...shared.versions import minor_of
+from ...shared.versions import to_minor_version
 from .errors import BuildError
-from .versions import Installed, Offer, read_offer
+from .versions import Installed, Offer, parse_worker_versions
 
 #: The workers' Spark provides these packages.
 PROVIDED = ("pyspark", "pyspark-client", "pyspark-connect", "py4j")
@@ -21,7 +21,7 @@ PROVIDED = ("pyspark", "pyspark-client", "pyspark-connect", "py4j")
 GLIBC_MINORS = (17, 28, *range(31, 41))
 
 
-def target(pythons: Mapping[str, str]) -> tuple[str, str]:
+def select_build_target(pythons: Mapping[str, str]) -> tuple[str, str]:
     """Return the Python version and uv's platform name. `pythons` maps each worker platform to one of its hosts. Raises BuildError."""
     if not pythons:
         raise BuildError("Cannot build the requirements, because no worker has reported its Python. Start a current sparkd worker.")
@@ -47,23 +47,23 @@ class Platform:
     offer: Offer = field(default_factory=Offer)
 
     @classmethod
-    def of(cls, cluster: Mapping[str, Any], offer: Offer | None = None, python: Installed | None = None) -> Platform:
+    def from_cluster(cls, cluster: Mapping[str, Any], offer: Offer | None = None, python: Installed | None = None) -> Platform:
         """Return the platform for the leader's response to GET /uploads, with the selected or default versions. Raises BuildError."""
-        offer = offer or read_offer(cluster)
+        offer = offer or parse_worker_versions(cluster)
         platforms = cluster["pythons"]
         if python and python.path:  # The workers' default Pythons may then differ.
-            platforms = {f"{python.minor} {platform.partition(' ')[2]}": host for platform, host in platforms.items()}
-        _, name = target(platforms)
-        return cls((python or offer.pythons[0]).version, name, offer.job_sparks, offer)
+            platforms = {f"{python.minor_version} {platform.partition(' ')[2]}": host for platform, host in platforms.items()}
+        _, name = select_build_target(platforms)
+        return cls((python or offer.pythons[0]).version, name, offer.job_spark_versions, offer)
 
     def __str__(self) -> str:
         """Return the platform as messages name it."""
         return f"Python {self.python} on {self.name}"
 
     @property
-    def minor(self) -> str:
+    def python_minor_version(self) -> str:
         """The Python version without its patch number."""
-        return minor_of(self.python)
+        return to_minor_version(self.python)
 
     def wheel_tags(self) -> frozenset[tags.Tag]:
         """Return the tags of the wheels that the workers can load."""
@@ -71,15 +71,15 @@ class Platform:
         systems = ["linux", "manylinux1", "manylinux2010", "manylinux2014"]
         systems += [f"manylinux_2_{minor}" for minor in range(int(glibc_minor) + 1)]
         platforms = [f"{system}_{machine}" for system in systems]
-        version = Version(self.minor).release
-        interpreter = f"cp{self.minor.replace('.', '')}"
+        version = Version(self.python_minor_version).release
+        interpreter = f"cp{self.python_minor_version.replace('.', '')}"
         return frozenset((*tags.cpython_tags(version, [interpreter], platforms), *tags.compatible_tags(version, interpreter, platforms)))
 
-    def matches(self, marker: Marker | str | None, **selection: str | frozenset[str]) -> bool:
+    def satisfies_marker(self, marker: Marker | str | None, **selection: str | frozenset[str]) -> bool:
         """Return whether an environment marker holds on the workers. `selection` sets extra, extras or dependency_groups."""
         if not marker:
             return True
-        full_version = f"{self.python}.0" if self.python == self.minor else self.python
+        full_version = f"{self.python}.0" if self.python == self.python_minor_version else self.python
         environment = {
             "implementation_name": "cpython",
             "implementation_version": full_version,
@@ -89,16 +89,16 @@ class Platform:
             "platform_release": "0",
             "platform_system": "Linux",
             "python_full_version": full_version,
-            "python_version": self.minor,
+            "python_version": self.python_minor_version,
             "sys_platform": "linux",
         }
         return Marker(str(marker)).evaluate({**environment, **selection})
 
-    def select(self, requirements: Iterable[Requirement], extras: Iterable[str] = ()) -> tuple[Requirement, ...]:
+    def select_applicable_requirements(self, requirements: Iterable[Requirement], extras: Iterable[str] = ()) -> tuple[Requirement, ...]:
         """Return the requirements that apply to the workers, without their markers."""
         selected = []
         for requirement in requirements:
-            if any(self.matches(requirement.marker, extra=extra) for extra in ("", *extras)):
+            if any(self.satisfies_marker(requirement.marker, extra=extra) for extra in ("", *extras)):
                 unconditional = Requirement(str(requirement))
                 unconditional.marker = None
                 selected.append(unconditional)

@@ -20,12 +20,12 @@ _VENV_VERSION = re.compile(r"(?im)^\s*version(?:_info)?\s*=\s*(3\.[0-9]+)")
 _PIPFILE_VERSION = re.compile(r"3\.[0-9]+")
 
 
-def read_preferences(request: Request, project: Project, notice: Notice) -> Preferences:
+def read_python_preferences(request: Request, project: Project, notice: Notice) -> Preferences:
     """Return what a project declares about its Python, without building it."""
-    script = project.script or _find_script_with_metadata(request)
-    ranges = _read_ranges(project, script)
+    script = project.dependency_script or _find_script_with_metadata(request)
+    ranges = _read_python_ranges(project, script)
     for path in _list_version_files(project, script):
-        minor = _read_local_version(path, notice)
+        minor = _read_local_python_version(path, notice)
         if minor:
             return Preferences(ranges, minor, os.path.relpath(path, project.root))
     return Preferences(ranges)
@@ -38,7 +38,7 @@ def _find_script_with_metadata(request: Request) -> Path | None:
     return None
 
 
-def _read_ranges(project: Project, script: Path | None) -> tuple[tuple[str, ...], ...]:
+def _read_python_ranges(project: Project, script: Path | None) -> tuple[tuple[str, ...], ...]:
     """Return the ranges of each file. The range of a script comes first if the script lists the job's dependencies."""
     ranges = [project.manifest.python_ranges]
     if project.manifest.is_package and not project.manifest.python_ranges:
@@ -46,7 +46,7 @@ def _read_ranges(project: Project, script: Path | None) -> tuple[tuple[str, ...]
     if project.source.name == "uv.lock" or project.source.suffix == ".toml":
         ranges.append((manifests.read_python_range(project.source),))
     if script:
-        position = 0 if project.script else len(ranges)
+        position = 0 if project.dependency_script else len(ranges)
         ranges.insert(position, (manifests.read_python_range(script),))
     return tuple(ranges)
 
@@ -56,7 +56,7 @@ def _list_version_files(project: Project, script: Path | None) -> list[Path]:
 
     As in uv, the search starts at a script with inline metadata or at the project. Only a pyproject.toml or its workspace ends the search.
     """
-    top = finding.find_workspace(project.root) or project.root
+    top = finding.find_uv_workspace(project.root) or project.root
     start = script.parent if script and script.is_relative_to(project.root) else project.root
     paths = [directory / ".python-version" for directory in (start, *start.parents) if directory.is_relative_to(top)]
     paths.append(top / ".venv/pyvenv.cfg")
@@ -68,18 +68,18 @@ def _list_version_files(project: Project, script: Path | None) -> list[Path]:
     return [path for path in paths if os.access(path, os.R_OK) and path.is_file()]
 
 
-def _read_local_version(path: Path, notice: Notice) -> str:
+def _read_local_python_version(path: Path, notice: Notice) -> str:
     """Return the minor version that a file names, or ""."""
     if path.name == "pyvenv.cfg":
         match = _VENV_VERSION.search(read_text(path))
         return match[1] if match else ""
     if path.name == "Pipfile":
-        match = _PIPFILE_VERSION.match(read_toml(path).text("requires.python_version"))
+        match = _PIPFILE_VERSION.match(read_toml(path).get_string("requires.python_version"))
         return match[0] if match else ""
-    return _read_pin(path, notice)
+    return _read_python_version_file(path, notice)
 
 
-def _read_pin(path: Path, notice: Notice) -> str:
+def _read_python_version_file(path: Path, notice: Notice) -> str:
     requests = [line for line in map(str.strip, read_text(path).splitlines()) if line and not line.startswith("#")]
     if not requests:
         return ""

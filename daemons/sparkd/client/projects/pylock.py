@@ -36,7 +36,7 @@ class Location:
     @property
     def file_name(self) -> str:
         """The name of the wheel or the archive."""
-        return self.name or Path(self.path or urls.path_of(self.url)).name
+        return self.name or Path(self.path or urls.decoded_path(self.url)).name
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class Package:
     version: str
     locations: tuple[Location, ...] = ()
 
-    def select(self, *kinds: Kind) -> tuple[Location, ...]:
+    def select_locations(self, *kinds: Kind) -> tuple[Location, ...]:
         """Return the locations of these kinds."""
         return tuple(location for location in self.locations if location.kind in kinds)
 
@@ -56,40 +56,40 @@ class Package:
         return replace(self, locations=tuple(replace(location, url=convert(location.url)) for location in self.locations))
 
 
-def read(path: Path) -> tuple[Package, ...]:
+def read_packages(path: Path) -> tuple[Package, ...]:
     """Return all packages of a pylock.toml, regardless of their markers. A missing file is empty."""
-    return tuple(parse_package(entry, path.parent) for entry in read_toml(path).tables("packages"))
+    return tuple(parse_package(entry, path.parent) for entry in read_toml(path).get_tables("packages"))
 
 
 def parse_package(entry: Table, base: Path) -> Package:
     """Return the package of an entry whose relative paths start at `base`."""
     locations = []
     for kind in get_args(Kind):
-        tables = entry.tables(kind) if kind == "wheels" else [entry.table(kind)]
+        tables = entry.get_tables(kind) if kind == "wheels" else [entry.get_table(kind)]
         locations += [_parse_location(kind, table, base) for table in tables if table.content]
-    return Package(canonicalize_name(entry.text("name")), entry.text("version"), tuple(locations))
+    return Package(canonicalize_name(entry.get_string("name")), entry.get_string("version"), tuple(locations))
 
 
 def _parse_location(kind: Kind, table: Table, base: Path) -> Location:
-    url = table.text("url")
-    path = table.text("path")
+    url = table.get_string("url")
+    path = table.get_string("path")
     if url.startswith("file:") and kind != "vcs":
-        path = urls.path_of(url)
+        path = urls.decoded_path(url)
         url = ""
     return Location(
         kind=kind,
         url=url,
-        path=os.path.normpath(base / path) if path or table.has("path") else "",
-        name=table.text("name"),
-        subdirectory=table.text("subdirectory"),
-        hashes=tuple((algorithm, table.text(f"hashes.{algorithm}")) for algorithm in table.names("hashes")),
-        vcs_type=table.text("type"),
-        requested_revision=table.text("requested-revision"),
-        commit_id=table.text("commit-id"),
+        path=os.path.normpath(base / path) if path or table.has_key("path") else "",
+        name=table.get_string("name"),
+        subdirectory=table.get_string("subdirectory"),
+        hashes=tuple((algorithm, table.get_string(f"hashes.{algorithm}")) for algorithm in table.get_table_keys("hashes")),
+        vcs_type=table.get_string("type"),
+        requested_revision=table.get_string("requested-revision"),
+        commit_id=table.get_string("commit-id"),
     )
 
 
-def render(packages: Iterable[Package]) -> str:
+def render_toml(packages: Iterable[Package]) -> str:
     """Return a pylock.toml with these packages."""
     lines = _render_fields({"lock-version": "1.0", "created-by": "sparkd"})
     entries = []
@@ -102,7 +102,7 @@ def render(packages: Iterable[Package]) -> str:
 
 def render_without_logins(packages: Iterable[Package]) -> str:
     """Return a pylock.toml that may be stored."""
-    return render(package.map_urls(urls.remove_login) for package in packages)
+    return render_toml(package.map_urls(urls.remove_login) for package in packages)
 
 
 def _render_location(location: Location) -> list[str]:

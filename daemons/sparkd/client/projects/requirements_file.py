@@ -81,12 +81,12 @@ class RequirementsFile:
         return next((line.index_url for line in reversed(self.lines) if line.index_url), "")
 
     @property
-    def has_attached_values(self) -> bool:
+    def has_option_without_space(self) -> bool:
         """Whether an option has the form -rFILE, which pip accepts and uv rejects."""
         return bool(_ATTACHED_OPTION.search(self.text))
 
     @property
-    def locations(self) -> tuple[str, ...]:
+    def urls_and_paths(self) -> tuple[str, ...]:
         """All URLs and paths."""
         locations: list[str] = []
         for line in self.lines:
@@ -94,34 +94,34 @@ class RequirementsFile:
         return tuple(filter(None, locations))
 
 
-def read(path: Path, parents: frozenset[Path] = frozenset()) -> RequirementsFile:
+def read_with_includes(path: Path, parents: frozenset[Path] = frozenset()) -> RequirementsFile:
     """Read a file and the files that it includes. `parents` has the including files, so that a cycle ends."""
-    text = os.path.expandvars(normalize(read_text(path)))
+    text = os.path.expandvars(strip_comments_and_join_lines(read_text(path)))
     lines = []
     texts = [text]
-    for line in parse(text).lines:
+    for line in parse_text(text).lines:
         lines.append(line)
         target = path.parent / line.include
         if line.include and target.is_file() and target.resolve() not in parents:
-            included = read(target, parents | {target.resolve()})
+            included = read_with_includes(target, parents | {target.resolve()})
             lines += included.lines
             texts.append(included.text)
     return RequirementsFile(tuple(lines), "\n".join(texts))
 
 
-def flatten(path: Path, parents: frozenset[Path] = frozenset()) -> list[str]:
+def inline_included_files(path: Path, parents: frozenset[Path] = frozenset()) -> list[str]:
     """Return a file's lines with a space after each short option, and with the lines of its local -r files in place of those options.
 
-    Paths that are relative to their file become URLs, so that uv can read the lines from stdin. `parents` is as in `read`.
+    Paths that are relative to their file become URLs, so that uv can read the lines from stdin. `parents` is as in `read_with_includes`.
     """
     if path.resolve() in parents:
         return []
     texts = []
-    for text in _ATTACHED_OPTION.sub(r"\1 ", normalize(read_text(path))).splitlines():
+    for text in _ATTACHED_OPTION.sub(r"\1 ", strip_comments_and_join_lines(read_text(path))).splitlines():
         line = parse_line(os.path.expandvars(text.strip()))
         included = path.parent / line.include
         if included.is_file() and line.text.startswith(("-r", "--requirement")):
-            texts += flatten(included, parents | {path.resolve()})
+            texts += inline_included_files(included, parents | {path.resolve()})
         elif included.is_file():
             texts.append(f"-c {included.absolute().as_uri()}")
         elif line.find_links and os.path.exists(path.parent / line.find_links[0]):  # noqa: PTH110 Path.exists raises for a long URL.
@@ -131,14 +131,14 @@ def flatten(path: Path, parents: frozenset[Path] = frozenset()) -> list[str]:
     return texts
 
 
-def normalize(text: str) -> str:
+def strip_comments_and_join_lines(text: str) -> str:
     """Remove the comments, and join the continued lines."""
     return _COMMENT.sub("", text).replace("\\\n", " ")
 
 
-def parse(text: str) -> RequirementsFile:
+def parse_text(text: str) -> RequirementsFile:
     """Parse a text without reading the files that it includes."""
-    text = normalize(text)
+    text = strip_comments_and_join_lines(text)
     return RequirementsFile(tuple(parse_line(line.strip()) for line in text.splitlines() if line.strip()), text)
 
 
@@ -148,7 +148,7 @@ def parse_line(line: str) -> Line:
     package = _FIRST_OPTION.split(text)[0]
     options = _parse_options(text.removeprefix(package))
     requirement = parse_requirement(package)
-    name, location = _identify(package, requirement)
+    name, location = _package_name_and_location(package, requirement)
     return Line(
         text=text,
         is_editable=text != line,
@@ -166,7 +166,7 @@ def parse_line(line: str) -> Line:
     )
 
 
-def _identify(package: str, requirement: Requirement | None) -> tuple[str, str]:
+def _package_name_and_location(package: str, requirement: Requirement | None) -> tuple[str, str]:
     """Return the name and the location of a package. Either can be empty."""
     if requirement and not requirement.name.endswith(_ARCHIVE_SUFFIXES):
         return requirement.name, requirement.url or ""

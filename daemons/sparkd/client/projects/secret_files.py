@@ -32,23 +32,23 @@ class SecretFiles:
     contents: frozenset[bytes] = frozenset()
 
     @classmethod
-    def read(cls, paths: Iterable[Path]) -> SecretFiles:
+    def from_paths(cls, paths: Iterable[Path]) -> SecretFiles:
         """Read the files. Pipes and unreadable files cannot be uploaded, and a blank file would match every empty module."""
         readable = [path for path in paths if os.access(path, os.R_OK) and path.is_file()]
-        contents = [text_files.read_start(path, text_files.SETTINGS_LIMIT) for path in readable]
+        contents = [text_files.read_first_bytes(path, text_files.SETTINGS_LIMIT) for path in readable]
         return cls(frozenset(content for content in contents if content.strip()))
 
-    def matches(self, path: Path) -> bool:
+    def is_secret_file(self, path: Path) -> bool:
         """Return whether a path is one of the files, or a copy of one. Raises OSError."""
         if not self.contents or not os.access(path, os.R_OK) or not path.is_file():
             return False
         size = path.stat().st_size
-        return size in map(len, self.contents) and text_files.read_start(path, size) in self.contents
+        return size in map(len, self.contents) and text_files.read_first_bytes(path, size) in self.contents
 
 
 NO_SECRETS = SecretFiles()
 
 
-def describe_omission(name: str) -> str:
+def describe_omitted_secret_file(name: str) -> str:
     """Return the message for a file that `SecretFiles` matches."""
     return f"Left out {name}, because the file of --env-file or --token-file is never uploaded."

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from urllib.parse import SplitResult, unquote, urlsplit
 
 
-def _split(url: str) -> SplitResult:
+def _split_url(url: str) -> SplitResult:
     """Return the parts of a URL, which are empty if the URL is invalid. uv reports such a URL without its password."""
     try:
         return urlsplit(url)
@@ -17,15 +17,15 @@ def _split(url: str) -> SplitResult:
 
 def is_url(location: str) -> bool:
     """Return whether a location is a URL, as opposed to a path."""
-    return bool(_split(location).scheme)
+    return bool(_split_url(location).scheme)
 
 
-def path_of(url: str) -> str:
+def decoded_path(url: str) -> str:
     """Return the decoded path of a URL."""
-    return unquote(_split(url).path)
+    return unquote(_split_url(url).path)
 
 
-def select_logins(locations: Iterable[str]) -> tuple[str, ...]:
+def select_urls_with_logins(locations: Iterable[str]) -> tuple[str, ...]:
     """Return the HTTP URLs that have a login."""
     candidates = (location.removeprefix("git+") for location in locations)
     return tuple(url for url in candidates if remove_login(url) != url)
@@ -33,7 +33,7 @@ def select_logins(locations: Iterable[str]) -> tuple[str, ...]:
 
 def remove_login(url: str) -> str:
     """Return an HTTP URL without its login. Other URLs are unchanged, because ssh needs the user name."""
-    parts = _split(url)
+    parts = _split_url(url)
     if parts.scheme not in ("http", "https") or "@" not in parts.netloc:
         return url
     return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
@@ -41,12 +41,12 @@ def remove_login(url: str) -> str:
 
 def add_login(url: str, logins: Iterable[str]) -> str:
     """Return a URL with the login of the most similar URL in `logins` that has the same scheme, host and port."""
-    parts = _split(url)
+    parts = _split_url(url)
     candidates = {}
     for login in logins:
-        address = _split(remove_login(login))
+        address = _split_url(remove_login(login))
         if address.scheme == parts.scheme and address.netloc == parts.netloc:
-            candidates[address.path] = _split(login).netloc
+            candidates[address.path] = _split_url(login).netloc
     if not candidates:
         return url
     closest = max(candidates, key=lambda path: len(os.path.commonprefix([path, parts.path])))  # noqa: RUF071 These are parts of URLs.

@@ -8,11 +8,11 @@ from pathlib import Path
 from ...client import submit_defaults
 from ...client.job_versions import JobVersions
 from ...client.submit_defaults import Properties
-from ...config.values import memory_mb
+from ...config.values import parse_memory_mb
 from ...core.scheduling.queues import QUEUE_PROPERTY
 from ...shared import native_engine
-from ...shared.secret_keys import public_url
-from ..common import UsageError, report
+from ...shared.secret_keys import strip_url_secrets
+from ..common import UsageError, print_stderr_if_open
 from . import env_files, scala
 from .files import JobFiles
 from .options import FILE_OPTIONS, SubmitOptions
@@ -21,72 +21,74 @@ from .versions import request_versions
 
 def warn(text: str) -> None:
     """Print a warning about the submission."""
-    report(f"sparkd submit: warning: {text}")
+    print_stderr_if_open(f"sparkd submit: warning: {text}")
 
 
-def describe_driver(options: SubmitOptions, properties: Properties, files: JobFiles) -> dict[str, object]:
+def build_driver_description(options: SubmitOptions, properties: Properties, files: JobFiles) -> dict[str, object]:
     """Return the description to submit. Raises UsageError, ConfigError, ClientError.
 
     The options override this host's `properties` in place, and the files that they name are added to `files`.
     """
-    properties.override(dict(map(_parse_conf, options.conf)), "--conf")
-    environment = env_files.apply(files.find_env_files(), dict(map(_parse_env, options.env)), properties)
+    properties.override_properties(dict(map(_parse_conf_option, options.conf)), "--conf")
+    environment = env_files.apply_env_files(files.find_env_files(), dict(map(_parse_env_option, options.env)), properties)
     versions = request_versions(options, properties, environment, files.uploads)
     resource = files.add_program()
     _apply_property_options(options, properties)
     description: dict[str, object] = {
-        "kind": options.kind,
-        "name": _choose_name(options, resource),
+        "kind": options.driver_kind,
+        "name": _choose_job_name(options, resource),
         "environment": environment,
         "properties": properties.values,
         "cores": options.cores or 1,
-        "memory_mb": 1024 if options.memory is None else memory_mb(options.memory),
+        "memory_mb": 1024 if options.memory is None else parse_memory_mb(options.memory),
         "supervise": options.supervise,
         **options.job_fields,
     }
-    if options.kind == "command":
+    if options.driver_kind == "command":
         description["argv"] = options.driver_arguments
     else:
-        description |= _describe_spark_program(options, properties, files, resource)
-        _warn_about_scala(options, properties, versions)
+        description |= _build_spark_program_fields(options, properties, files, resource)
+        _warn_about_scala_mismatch(options, properties, versions)
     files.add_requirements()
-    return versions.apply(description)
+    return versions.add_versions_to_description(description)
 
 
-def _describe_spark_program(options: SubmitOptions, properties: Properties, files: JobFiles, resource: str) -> dict[str, object]:
+def _build_spark_program_fields(options: SubmitOptions, properties: Properties, files: JobFiles, resource: str) -> dict[str, object]:
     """Return the fields of a jar or a Python program, whose name and size can also come from Spark properties."""
     _apply_driver_options(options, properties)
     _warn_if_no_executor_fits(properties)
     file_lists = {}
     for option, value in options.property_options.items():
         if option in FILE_OPTIONS and value:
-            file_lists[option.key] = files.add_list(value)
+            file_lists[option.key] = files.add_file_list(value)
     properties.values |= file_lists
     jar = resource if options.jar else ""
-    fields = submit_defaults.driver_fields(properties, jar, _choose_name(options, resource), options.supervise, warn, resolved=file_lists)
-    if native_engine.is_selected(properties.values):
+    fields = submit_defaults.build_driver_fields(
+        properties, jar, _choose_job_name(options, resource), options.supervise, warn, resolved=file_lists
+    )
+    if native_engine.is_enabled_for_job(properties.values):
         fields = {**fields, "native": True}
     return {**fields, "resource": resource, "main_class": options.class_name, "arguments": options.driver_arguments}
 
 
-def _choose_name(options: SubmitOptions, resource: str) -> str:
+def _choose_job_name(options: SubmitOptions, resource: str) -> str:
     name = options.name or options.module or options.class_name
     if name:
         return name
     if options.py:
-        return Path(public_url(resource) if "://" in resource else resource).name
+        return Path(strip_url_secrets(resource) if "://" in resource else resource).name
     return Path(options.arguments[0]).name
 
 
 def _apply_property_options(options: SubmitOptions, properties: Properties) -> None:
     if options.queue:
-        properties.override({QUEUE_PROPERTY: options.queue}, "--queue")
+        properties.override_properties({QUEUE_PROPERTY: options.queue}, "--queue")
     if options.native:
-        properties.override({native_engine.PROPERTY: "true"}, "--native")
+        properties.override_properties({native_engine.PROPERTY: "true"}, "--native")
     for option, value in options.property_options.items():
-        if options.kind == "command":
+        if options.driver_kind == "command":
             raise UsageError(f"{option.flag} requires --jar or --py; a command does not read Spark properties")
-        properties.override({option.key: value}, option.flag)
+        properties.override_properties({option.key: value}, option.flag)
 
 
 def _apply_driver_options(options: SubmitOptions, properties: Properties) -> None:
@@ -96,17 +98,17 @@ def _apply_driver_options(options: SubmitOptions, properties: Properties) -> Non
         ("--memory", "spark.driver.memory", options.memory),
     ):
         if value:
-            properties.override({key: str(value)}, flag)
+            properties.override_properties({key: str(value)}, flag)
 
 
-def _parse_conf(text: str) -> tuple[str, str]:
+def _parse_conf_option(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not name or not equals:
         raise UsageError(f"--conf {name}: expected NAME=VALUE")
     return name, value
 
 
-def _parse_env(text: str) -> tuple[str, str]:
+def _parse_env_option(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not name:
         raise UsageError("--env : expected NAME=VALUE")
@@ -117,9 +119,9 @@ def _parse_env(text: str) -> tuple[str, str]:
     return name, os.environ[name]
 
 
-def _warn_about_scala(options: SubmitOptions, properties: Properties, versions: JobVersions) -> None:
+def _warn_about_scala_mismatch(options: SubmitOptions, properties: Properties, versions: JobVersions) -> None:
     lists = [options.jar, properties.values.get("spark.jars", ""), properties.values.get("spark.jars.packages", "")]
-    for warning in scala.describe_mismatches(lists, versions.offer):
+    for warning in scala.describe_mismatches(lists, versions.worker_versions):
         warn(warning)
 
 

@@ -8,20 +8,20 @@ from pathlib import Path
 from ...client.rest import Client, ClientError, Refused
 from ...client.submit_defaults import ClusterDefaults
 from ...client.uploads import Uploads
-from ...config.precedence import SUBMISSION_SOURCE, inherit
-from ...shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted, is_secret, matches_redaction, redact
-from ..common import plain, print_json, report
+from ...config.precedence import SUBMISSION_SOURCE, inherit_cluster_defaults
+from ...shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted_name, is_secret, matches_redaction, redact
+from ..common import print_json, print_stderr_if_open, replace_control_characters
 
 
 class SkippedUploads(Uploads):
     """Resolves a job's paths as `Uploads` does, but packs and builds nothing."""
 
     def __init__(self, client: Client) -> None:
-        super().__init__(client, notice=lambda text: report(f"sparkd submit: {text}"))
+        super().__init__(client, notice=lambda text: print_stderr_if_open(f"sparkd submit: {text}"))
 
     def working_dir(self, directory: str | Path, outputs: Collection[str] = ()) -> None:  # noqa: ARG002 It is an override.
         """Record the working directory."""
-        self._set_root(directory)
+        self._set_working_directory(directory)
 
     def project(
         self,
@@ -34,11 +34,11 @@ class SkippedUploads(Uploads):
         program: str = "",
     ) -> str:
         """Select the project's Python. Return a placeholder for its launcher, because the leader rejects an empty resource."""
-        from ...client.requirements import create_request
+        from ...client.requirements import create_build_request
 
-        request = create_request(self._set_root(directory), requirements, extras, groups, program)
+        request = create_build_request(self._set_working_directory(directory), requirements, extras, groups, program)
         try:
-            self.versions.select_for_project(request)
+            self.versions.select_project_python(request)
         except ClientError as error:
             self._notice(f"warning: The submission would fail: {error}")
         return "start.py"
@@ -47,48 +47,52 @@ class SkippedUploads(Uploads):
         """Skip the packages, which do not affect the submitted properties."""
 
 
-def show(kind: str, submitted: Mapping[str, str], sources: Mapping[str, str], cluster: ClusterDefaults, as_json: bool) -> None:
+def print_effective_properties(
+    kind: str, submitted: Mapping[str, str], sources: Mapping[str, str], cluster: ClusterDefaults, as_json: bool
+) -> None:
     """Print each resulting property with its source. Raises ClientError, ConfigError."""
-    result = inherit(submitted, {}) if kind == "command" else cluster.applied_to(submitted)
+    result = inherit_cluster_defaults(submitted, {}) if kind == "command" else cluster.merge_with_submitted(submitted)
     rows = {}
     for key in sorted(result.values):
         source = sources.get(key, "sparkd submit") if result.sources[key] == SUBMISSION_SOURCE else result.sources[key]
-        rows[key] = {"value": _displayed(key, result.values), "source": source}
+        rows[key] = {"value": _redacted_property_value(key, result.values), "source": source}
     if as_json:
         print_json({"properties": rows})
     else:
         for key, row in rows.items():
-            print(plain(f"{key}={row['value']}  (from {row['source']})"))
+            print(replace_control_characters(f"{key}={row['value']}  (from {row['source']})"))
     if kind == "command":
-        report("sparkd submit: Nothing was uploaded or submitted. A plain command does not read Spark properties.")
+        print_stderr_if_open("sparkd submit: Nothing was uploaded or submitted. A plain command does not read Spark properties.")
         return
-    if cluster.properties is None:
-        report("sparkd submit: The job does not inherit the cluster's defaults, because the leader has no portable-defaults.conf.")
-    report(
+    if cluster.inherited_properties is None:
+        print_stderr_if_open(
+            "sparkd submit: The job does not inherit the cluster's defaults, because the leader has no portable-defaults.conf."
+        )
+    print_stderr_if_open(
         "sparkd submit: Nothing was uploaded or submitted. The worker can add more properties, such as secrets, paths and classes. On a "
         "secure cluster, it replaces spark.authenticate*, spark.network.crypto.*, spark.ssl.ui.* and the ports. The program can add and "
         "override properties too."
     )
 
 
-def check_size(client: Client, description: Mapping[str, object]) -> None:
+def check_job_size(client: Client, description: Mapping[str, object]) -> None:
     """Report the leader's warning and note about a job's queue and size. Raises ClientError."""
     try:
         response = client.call("POST", "/dry-run", {"description": description})
     except Refused as error:
         if error.status in (400, 409):
-            report(f"sparkd submit: warning: The leader would reject the job: {error}")
+            print_stderr_if_open(f"sparkd submit: warning: The leader would reject the job: {error}")
         else:
-            report(f"sparkd submit: The job's queue and size were not checked: {error}")
+            print_stderr_if_open(f"sparkd submit: The job's queue and size were not checked: {error}")
         return
     if response.get("warning"):
-        report(f"sparkd submit: warning: {response['warning']}")
+        print_stderr_if_open(f"sparkd submit: warning: {response['warning']}")
     if response.get("note"):
-        report(f"sparkd submit: {response['note']}")
+        print_stderr_if_open(f"sparkd submit: {response['note']}")
 
 
-def _displayed(key: str, properties: Mapping[str, str]) -> str:
+def _redacted_property_value(key: str, properties: Mapping[str, str]) -> str:
     value = properties[key]
-    if is_redacted(key) or is_secret(key, value) or matches_redaction(properties.get(REDACTION_KEY, ""), key, value):
+    if is_redacted_name(key) or is_secret(key, value) or matches_redaction(properties.get(REDACTION_KEY, ""), key, value):
         return REDACTED
     return redact(value)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ...client.submit_defaults import Properties
 from ...shared import text_files
 from ...shared.secret_keys import ENV_FILE_PATTERN, REDACTION_KEY
-from ..common import UsageError, report
+from ..common import UsageError, print_stderr_if_open
 
 if TYPE_CHECKING:
     from dotenv.parser import Binding
@@ -43,17 +43,17 @@ class _LineError(Exception):
 def _expand_variables(text: str, variables: Mapping[str, str]) -> str:
     """Replace the references to variables, and the escaped dollar signs. Raises _LineError."""
 
-    def expand(reference: re.Match[str]) -> str:
+    def expand_reference(reference: re.Match[str]) -> str:
         if reference["unsupported"]:
             raise _LineError(f"only $NAME, ${{NAME}}, ${{NAME:-DEFAULT}} and ${{NAME:?MESSAGE}} are expanded. {_LITERAL_HINT}")
         if reference["braced"]:
-            return _expand_braced(reference["braced"], reference["operator"] or "", reference["default"], variables)
-        return _expand_bare(reference, variables) if reference["bare"] else "$"
+            return _expand_braced_variable(reference["braced"], reference["operator"] or "", reference["default"], variables)
+        return _expand_unbraced_variable(reference, variables) if reference["bare"] else "$"
 
-    return _REFERENCE.sub(expand, text)
+    return _REFERENCE.sub(expand_reference, text)
 
 
-def _expand_braced(name: str, operator: str, default: str, variables: Mapping[str, str]) -> str:
+def _expand_braced_variable(name: str, operator: str, default: str, variables: Mapping[str, str]) -> str:
     """Return the value of ${NAME}. As in a shell, an operator with a colon treats an empty variable as unset."""
     value = variables.get(name)
     if value or (value == "" and not operator.startswith(":")):
@@ -65,7 +65,7 @@ def _expand_braced(name: str, operator: str, default: str, variables: Mapping[st
     raise _LineError(f"{subject} is {state}; set it in this shell or on an earlier line, or write ${{NAME:-DEFAULT}}. {_LITERAL_HINT}")
 
 
-def _expand_bare(reference: re.Match[str], variables: Mapping[str, str]) -> str:
+def _expand_unbraced_variable(reference: re.Match[str], variables: Mapping[str, str]) -> str:
     """Return the value of $NAME. An unknown name is usually a part of a password, and so is $_, which every shell sets."""
     name = reference["bare"]
     if name in variables and name != "_":
@@ -75,7 +75,7 @@ def _expand_bare(reference: re.Match[str], variables: Mapping[str, str]) -> str:
     return reference[0]
 
 
-def _evaluate(value: str, written: str, variables: Mapping[str, str]) -> str:
+def _expand_value(value: str, written: str, variables: Mapping[str, str]) -> str:
     """Return a value with its variables expanded. `written` is the value with its quotes and escape sequences."""
     from dotenv.parser import parse_stream
 
@@ -95,19 +95,19 @@ def _parse_line(line: Binding, variables: Mapping[str, str]) -> tuple[str, str]:
         raise _LineError("expected NAME=VALUE, with matching quotes. A value with several lines needs quotes")
     if written.startswith(("\N{LEFT DOUBLE QUOTATION MARK}", "\N{LEFT SINGLE QUOTATION MARK}")):
         raise _LineError("the value starts with a typographic quote; use straight quotes")
-    value = _evaluate(line.value, written, variables)
+    value = _expand_value(line.value, written, variables)
     if len(value) > MAX_VALUE_LENGTH:
         raise _LineError(f"the value is longer than {MAX_VALUE_LENGTH} characters; pass the data in a file with --files")
     return line.key, value
 
 
-def _read(path: str) -> dict[str, str]:
+def _read_env_file(path: str) -> dict[str, str]:
     from dotenv.parser import parse_stream
 
     if not Path(path).exists():
         raise UsageError(f"--env-file {path}: there is no such file")
     try:
-        text = text_files.read(Path(path))
+        text = text_files.read_text(Path(path))
     except text_files.TextFileError as error:
         raise UsageError(f"--env-file {error}") from None
     values: dict[str, str] = {}
@@ -127,19 +127,19 @@ def _read(path: str) -> dict[str, str]:
         values[name] = value
         variables[name] = value
     if skipped := [name for name in HOST_VARIABLES if values.pop(name, None) is not None]:
-        report(f"sparkd submit: Skipping {', '.join(skipped)} in {path}, because the workers have their own values.")
+        print_stderr_if_open(f"sparkd submit: Skipping {', '.join(skipped)} in {path}, because the workers have their own values.")
     return values
 
 
-def apply(paths: Sequence[str], overrides: Mapping[str, str], properties: Properties) -> dict[str, str]:
+def apply_env_files(paths: Sequence[str], overrides: Mapping[str, str], properties: Properties) -> dict[str, str]:
     """Return the files' variables merged with `overrides`, and add the files' variables to the executors' properties. Raises UsageError."""
     values = {}
     for path in paths:
-        for name, value in _read(path).items():
+        for name, value in _read_env_file(path).items():
             values[name] = overrides.get(name, value)
     if values:
         added = {f"spark.executorEnv.{name}": value for name, value in values.items()}
         added = {key: value for key, value in added.items() if properties.sources.get(key) != "--conf"}
         pattern = "|".join(filter(None, (ENV_FILE_PATTERN, properties.values.get(REDACTION_KEY))))
-        properties.override(added | {REDACTION_KEY: pattern}, "--env-file")
+        properties.override_properties(added | {REDACTION_KEY: pattern}, "--env-file")
     return {**values, **overrides}

@@ -10,16 +10,16 @@ from pathlib import Path
 
 from ...client.submit_defaults import is_uri
 from ...client.uploads import Uploads
-from ..common import report
+from ..common import print_stderr_if_open
 from .options import SubmitOptions
 
 
 def resolve_path(directory: str, path: str) -> str:
     """Resolve a relative path against the job's directory, unless it exists only relative to the current directory."""
-    return path if is_uri(path) else str(Path(_select_base(directory, glob.escape(path)), path))
+    return path if is_uri(path) else str(Path(_select_base_directory(directory, glob.escape(path)), path))
 
 
-def _select_base(directory: str, pattern: str) -> str:
+def _select_base_directory(directory: str, pattern: str) -> str:
     """Return where a relative pattern starts: the job's directory, or "" if the pattern matches only in the current directory."""
     only_here = directory and glob.glob(pattern) and not glob.glob(pattern, root_dir=directory)  # noqa: PTH207
     return "" if only_here else directory
@@ -35,7 +35,7 @@ class JobFiles:
 
     def find_env_files(self) -> list[str]:
         """Return the paths of --env-file, and leave these files out of the uploads. Call this before `add_program`."""
-        paths = [resolve_path(self.options.directory, path) for path in self.options.env_file]
+        paths = [resolve_path(self.options.upload_directory, path) for path in self.options.env_file]
         if self.uploads is not None:
             for path in paths:
                 self.uploads.exclude_secret(path)
@@ -57,14 +57,14 @@ class JobFiles:
         elif self.uploads is not None and options.working_dir:
             self.uploads.working_dir(options.working_dir, self.outputs)
         program = options.jar or options.py
-        return self._add_file(resolve_path(options.directory, program)) if program else project_launcher
+        return self._add_file(resolve_path(options.upload_directory, program)) if program else project_launcher
 
     def add_requirements(self) -> None:
         """Add the packages of --requirements, unless the project's build has included them."""
         if self.uploads is not None and self.options.requirements and not self.options.project:
             self.uploads.requirements(self.options.requirements)
 
-    def add_list(self, text: str) -> str:
+    def add_file_list(self, text: str) -> str:
         """Add the files of a comma-separated list, and return the list with the driver's paths."""
         located = []
         for item in filter(None, map(str.strip, text.split(","))):
@@ -72,7 +72,7 @@ class JobFiles:
                 located.append(item)
                 continue
             pattern, separator, name = item.partition("#")
-            base = _select_base(self.options.directory, pattern)
+            base = _select_base_directory(self.options.upload_directory, pattern)
             paths = sorted(glob.glob(pattern, root_dir=base or None)) or [pattern]  # noqa: PTH207 The pattern may be absolute.
             # The directory is added last, because it may contain commas, # or wildcards.
             located += [self._add_file(str(Path(base, path))) + separator + name for path in paths]
@@ -86,13 +86,13 @@ class JobFiles:
             return self.uploads.file(path)
         absolute = str(Path(path).absolute())
         if not os.path.exists(absolute):  # noqa: PTH110 Path.exists raises PermissionError
-            report(f"sparkd submit: note: {absolute} does not exist on this host; it must exist at that path on the worker")
+            print_stderr_if_open(f"sparkd submit: note: {absolute} does not exist on this host; it must exist at that path on the worker")
         return absolute
 
     def _find_project_program(self) -> str:
         """Return the file or command that a project starts. For `python FILE`, that is the file."""
         if self.options.py:
-            return str(Path(resolve_path(self.options.directory, self.options.py)).absolute())
+            return str(Path(resolve_path(self.options.upload_directory, self.options.py)).absolute())
         command, *arguments = self.options.driver_arguments
         if command in ("python", "python3") and arguments and arguments[0].endswith(".py"):
             return arguments[0]

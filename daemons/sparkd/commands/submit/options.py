@@ -110,14 +110,14 @@ class SubmitOptions:
     json: bool
 
     @property
-    def kind(self) -> Literal["command", "jvm", "python"]:
+    def driver_kind(self) -> Literal["command", "jvm", "python"]:
         """The kind of the driver."""
         if self.jar:
             return "jvm"
         return "python" if self.py or self.project else "command"
 
     @property
-    def directory(self) -> str:
+    def upload_directory(self) -> str:
         """The local directory that is uploaded as the driver's working directory, or ""."""
         return self.project or self.working_dir
 
@@ -136,11 +136,11 @@ def validate_program(options: SubmitOptions) -> None:
         raise UsageError("--class requires --jar, the jar that contains the class")
     if options.jar and not options.class_name:
         raise UsageError("--jar requires --class, the application's main class")
-    if options.kind == "command" and not options.arguments:
+    if options.driver_kind == "command" and not options.arguments:
         raise UsageError("nothing to run: pass a command after --, or --jar and --class, or --py (see sparkd submit --help)")
-    if options.kind == "command" and options.native:
+    if options.driver_kind == "command" and options.native:
         raise UsageError("--native requires --jar, --py or --project")
-    if options.kind == "command" and options.upload:
+    if options.driver_kind == "command" and options.upload:
         raise UsageError("--upload requires --jar or --py; to upload the files of a command, use --working-dir")
 
 
@@ -150,9 +150,9 @@ def _validate_versions(options: SubmitOptions) -> None:
     for flag, value, example in (("--python", options.python, "3.12"), ("--spark-version", options.spark_version, "3.5")):
         if value and not MINOR.fullmatch(value):
             raise UsageError(f"{flag} {value}: expected a minor version such as {example}; the workers determine the patch version")
-    if options.python and options.kind != "python":
+    if options.python and options.driver_kind != "python":
         raise UsageError("--python requires --py or --project")
-    if options.spark_version and options.kind == "command":
+    if options.spark_version and options.driver_kind == "command":
         raise UsageError("--spark-version requires --jar, --py or --project")
 
 
@@ -198,6 +198,6 @@ def validate_job_fields(options: SubmitOptions) -> None:
     """Raise UsageError if an option for streams and scheduled jobs is invalid."""
     if options.job_fields.get("exclusive") == "":
         raise UsageError("--exclusive is empty; pass a name")
-    problem = job_options.problem(DriverDescription("command", supervise=options.supervise, **options.job_fields))
+    problem = job_options.validate_options(DriverDescription("command", supervise=options.supervise, **options.job_fields))
     if problem:
         raise UsageError(problem)

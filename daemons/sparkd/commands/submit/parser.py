@@ -7,11 +7,11 @@ import shlex
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from ...config.values import memory_mb
+from ...config.values import parse_memory_mb
 from ...core import job_options
 from ...core.scheduling.queues import QUEUE_PROPERTY
 from .. import common
-from ..common import ConnectionOptions, UsageError, count, seconds
+from ..common import ConnectionOptions, UsageError, integer_argument_type, parse_duration_s
 from .options import EXECUTOR_OPTIONS, FILE_OPTIONS, PROPERTY_OPTIONS, TEXT_OPTIONS, PropertyOption, SubmitOptions
 
 USAGE = """sparkd submit [OPTIONS] --py FILE [-- ARGS]
@@ -45,7 +45,7 @@ With --supervise, two attempts can run at the same time. If the leader marks an 
 next attempt starts on another worker, and the old attempt runs until its worker reconnects. The job must tolerate this."""
 
 
-def parse(argv: list[str]) -> SubmitOptions:
+def parse_command_line(argv: list[str]) -> SubmitOptions:
     """Parse a command line, without validating the combination of its options. Raises UsageError."""
     separator = argv.index("--") if "--" in argv else len(argv)
     parser = create_parser()
@@ -54,9 +54,11 @@ def parse(argv: list[str]) -> SubmitOptions:
     if unknown and options.schedule is not None and not unknown[0].startswith("-") and len(options.schedule.split()) == 1:
         raise UsageError('put the expression of --schedule in quotes, as in --schedule "0 2 * * *", and the program\'s arguments after --')
     if unknown and not options.arguments and not unknown[0].startswith("-"):
-        raise UsageError(_explain_misplaced(options, unknown))
+        raise UsageError(_explain_misplaced_arguments(options, unknown))
     if unknown:
-        raise UsageError(f"unrecognized arguments: {' '.join(unknown)} (see sparkd submit --help); {_advise_on_unknown(parser, unknown)}")
+        raise UsageError(
+            f"unrecognized arguments: {' '.join(unknown)} (see sparkd submit --help); {_unknown_option_advice(parser, unknown)}"
+        )
     return options
 
 
@@ -75,7 +77,7 @@ def _to_options(namespace: argparse.Namespace, arguments: Sequence[str]) -> Subm
     )
 
 
-def _explain_misplaced(options: SubmitOptions, words: Sequence[str]) -> str:
+def _explain_misplaced_arguments(options: SubmitOptions, words: Sequence[str]) -> str:
     """Return the error message for arguments that belong after --."""
     if options.jar or options.py or options.module:
         return f"{words[0]}: put the program's arguments after --, as in: sparkd submit ... -- {shlex.join(words)}"
@@ -86,7 +88,7 @@ def _explain_misplaced(options: SubmitOptions, words: Sequence[str]) -> str:
     return f"{words[0]}: put the command after --, as in: sparkd submit ... -- {shlex.join(words)}"
 
 
-def _advise_on_unknown(parser: common.Parser, words: Sequence[str]) -> str:
+def _unknown_option_advice(parser: common.Parser, words: Sequence[str]) -> str:
     """Return the fix for unknown options."""
     if any(word.partition("=")[0] == "--num-executors" for word in words):
         return (
@@ -94,13 +96,15 @@ def _advise_on_unknown(parser: common.Parser, words: Sequence[str]) -> str:
             "For example, --executor-cores 2 --total-executor-cores 6 allows 3 executors"
         )
     advice = "put the program's arguments after --"
-    suggestion = parser.suggestion(words)
+    suggestion = parser.suggest_option_correction(words)
     return f"{suggestion} Otherwise, {advice}" if suggestion else advice
 
 
 def create_parser() -> common.Parser:
     """Return the parser. The order of these calls is the order in --help."""
-    parser = common.parser("submit", "Submit a command, a jar or a Python program to run as a driver on the cluster.", EPILOG)
+    parser = common.create_command_parser(
+        "submit", "Submit a command, a jar or a Python program to run as a driver on the cluster.", EPILOG
+    )
     parser.usage = USAGE
     _add_program_options(parser)
     _add_submission_options(parser)
@@ -111,7 +115,7 @@ def create_parser() -> common.Parser:
     _add_runtime_options(parser)
     _add_result_options(parser)
     _add_job_options(parser)
-    common.add_client(parser, waits_for_driver=True)
+    common.add_connection_options(parser, waits_for_driver=True)
     return parser
 
 
@@ -120,14 +124,18 @@ class _Memory(argparse.Action):
 
     def __call__(self, _parser: object, namespace: argparse.Namespace, values: Any, option_string: str | None = None) -> None:
         try:
-            memory_mb(values)
+            parse_memory_mb(values)
         except ValueError as error:
             raise UsageError(f"{option_string} {values!r}: {error}") from None
         setattr(namespace, self.dest, values)
 
 
 def _add_property_options(group: argparse._ArgumentGroup, options: Iterable[PropertyOption]) -> None:
-    validations: dict[str, dict[str, Any]] = {"MEMORY": {"action": _Memory}, "CORES": {"type": count(1)}, "N": {"type": count(1)}}
+    validations: dict[str, dict[str, Any]] = {
+        "MEMORY": {"action": _Memory},
+        "CORES": {"type": integer_argument_type(1)},
+        "N": {"type": integer_argument_type(1)},
+    }
     for option in options:
         about = f"{option.help} (default: {option.key})"
         group.add_argument(option.flag, dest=option.key, metavar=option.metavar, help=about, **validations.get(option.metavar, {}))
@@ -197,24 +205,30 @@ def _add_job_options(parser: argparse.ArgumentParser) -> None:
     add("--notify", metavar="NAME", help="report the failed and missed runs of --schedule to this webhook of spark_notification_urls")
     add("--supervise", action="store_true", help="restart the driver if it fails or its worker is lost; attempts can overlap (see below)")
     about = "retry a failed driver up to N times; attempts never overlap. Unless N is 0, a drain or a worker's shutdown also repeats it"
-    add("--retries", type=count(0, job_options.MAX_RETRIES), metavar="N", help=about)
+    add("--retries", type=integer_argument_type(0, job_options.MAX_RETRIES), metavar="N", help=about)
     about = "fail if another driver with this name may still be running. All users share the names, except with separate users"
     add("--exclusive", metavar="NAME", help=about)
     add("--replace", action="store_true", default=None, help="with --exclusive: stop that driver gracefully, and then start this one")
-    add("--timeout", dest="timeout_s", type=seconds, metavar="TIME", help="stop the job this long after its submission, such as 90m")
+    add(
+        "--timeout",
+        dest="timeout_s",
+        type=parse_duration_s,
+        metavar="TIME",
+        help="stop the job this long after its submission, such as 90m",
+    )
     about = "time from SIGTERM to SIGKILL when the driver is stopped (default: the worker's setting, normally 10s)"
-    add("--grace-period", dest="grace_s", type=seconds, metavar="TIME", help=about)
+    add("--grace-period", dest="grace_s", type=parse_duration_s, metavar="TIME", help=about)
     about = (
         "kill the driver if its worker has had no leader for this long, such as 2m, and then run the job again without an overlap. "
         "This recovers from a dead host, but also interrupts the job during a longer outage of all masters "
         f"(minimum: {job_options.MIN_DISCONNECT_TIMEOUT_S:g}s)"
     )
-    add("--disconnect-timeout", dest="disconnect_timeout_s", type=seconds, metavar="TIME", help=about)
+    add("--disconnect-timeout", dest="disconnect_timeout_s", type=parse_duration_s, metavar="TIME", help=about)
 
 
 def _add_resource_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("resources")
-    group.add_argument("--cores", "--driver-cores", type=count(1), help="driver cores (default: spark.driver.cores, or 1)")
+    group.add_argument("--cores", "--driver-cores", type=integer_argument_type(1), help="driver cores (default: spark.driver.cores, or 1)")
     group.add_argument("--memory", "--driver-memory", action=_Memory, help="driver memory (default: spark.driver.memory, or 1g)")
     _add_property_options(group, EXECUTOR_OPTIONS)
     group.add_argument("--queue", default="", help=f"queue of the driver and its application (default: {QUEUE_PROPERTY}, or default)")

@@ -12,9 +12,9 @@ from typing import Any
 
 from ...client.rest import ClientError, Refused, Unsupported
 from ...client.uploads import Uploads
-from ...core.schedule_records import COMMIT_VARIABLE, name_problem
+from ...core.schedule_records import COMMIT_VARIABLE, validate_schedule_name
 from ...core.values import DriverDescription
-from ..common import UsageError, create_client, plain, print_json, report
+from ..common import UsageError, create_client, print_json, print_stderr_if_open, replace_control_characters
 from .description import warn
 from .options import SubmitOptions
 
@@ -23,19 +23,19 @@ NO_DISCONNECT_TIMEOUT = (
 )
 
 
-def _expression_and_zone(options: SubmitOptions) -> tuple[str, str]:
+def _cron_expression_and_zone(options: SubmitOptions) -> tuple[str, str]:
     from ...schedules import cron
 
-    zone = cron.DEFAULT_ZONE if options.time_zone is None else cron.normalize_zone(options.time_zone)
-    return cron.normalize(options.schedule or ""), zone
+    zone = cron.DEFAULT_ZONE if options.time_zone is None else cron.normalize_time_zone_name(options.time_zone)
+    return cron.normalize_expression(options.schedule or ""), zone
 
 
-def validate(options: SubmitOptions) -> None:
+def validate_schedule_options(options: SubmitOptions) -> None:
     """Raise UsageError for an invalid schedule, before anything is built or uploaded."""
     from ...schedules import cron, notifications, rules
 
     try:
-        cron.validate(*_expression_and_zone(options), int(time.time()))
+        cron.validate_expression(*_cron_expression_and_zone(options), int(time.time()))
     except cron.CronError as error:
         raise UsageError(str(error)) from None
     for flag, value in (("--follow", options.follow), ("--wait", options.wait), ("--request-id", options.request_id)):
@@ -46,14 +46,18 @@ def validate(options: SubmitOptions) -> None:
             )
     if not options.name:
         raise UsageError("--schedule requires --name, which identifies the schedule in later submissions; for example, pass --name nightly")
-    if options.notify is not None and name_problem(options.notify):
+    if options.notify is not None and validate_schedule_name(options.notify):
         raise UsageError(notifications.INVALID_NAME)
     description = DriverDescription(
-        options.kind, arguments=tuple(options.arguments), supervise=options.supervise, outputs=tuple(options.output), **options.job_fields
+        options.driver_kind,
+        arguments=tuple(options.arguments),
+        supervise=options.supervise,
+        outputs=tuple(options.output),
+        **options.job_fields,
     )
-    if why := name_problem(options.name) or rules.submission_problem(description):
+    if why := validate_schedule_name(options.name) or rules.validate_scheduled_submission(description):
         raise UsageError(why)
-    if description.disconnect_timeout_s is not None and not description.repeatable:
+    if description.disconnect_timeout_s is not None and not description.reruns_after_disconnect_timeout:
         raise UsageError("--disconnect-timeout must be shorter than --timeout, or a lost run could never be repeated; for example, pass 2m")
 
 
@@ -61,40 +65,42 @@ def show_dry_run(options: SubmitOptions, description: Mapping[str, Any], uploads
     """Print the times of the next runs, and what the deployment would change."""
     from ...schedules import cron
     from ...schedules.status import NEXT_TIMES
-    from ..schedule_text import describe_changes, with_weekday
+    from ..schedule_text import describe_changes, prefix_with_weekday
 
-    expression, zone = _expression_and_zone(options)
-    times = [cron.local_time(zone, unix_s).isoformat() for unix_s in cron.next_times(expression, zone, int(time.time()), NEXT_TIMES)]
-    report(f"sparkd submit: The schedule {options.name} would run on {', '.join(map(with_weekday, times))}.")
+    expression, zone = _cron_expression_and_zone(options)
+    times = [
+        cron.to_local_time(zone, unix_s).isoformat() for unix_s in cron.next_occurrences(expression, zone, int(time.time()), NEXT_TIMES)
+    ]
+    print_stderr_if_open(f"sparkd submit: The schedule {options.name} would run on {', '.join(map(prefix_with_weekday, times))}.")
     try:
-        row = _deploy(options, description, uploads)
+        row = _send_schedule(options, description, uploads)
     except ClientError as error:
         if isinstance(error, Refused) and not isinstance(error, Unsupported):
             raise ClientError(f"The leader would reject the schedule: {error}") from None
-        report(f"sparkd submit: warning: The schedule was not compared with the stored one: {error}")
+        print_stderr_if_open(f"sparkd submit: warning: The schedule was not compared with the stored one: {error}")
         return 0
-    report(f"sparkd submit: The schedule {options.name} would be {'created' if row['created'] else 'updated'}.")
+    print_stderr_if_open(f"sparkd submit: The schedule {options.name} would be {'created' if row['created'] else 'updated'}.")
     for line in describe_changes(row):
-        report(line)
+        print_stderr_if_open(line)
     return 0
 
 
-def _deploy(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> dict[str, Any]:
+def _send_schedule(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> dict[str, Any]:
     """Send the schedule with its project's commit, and return the leader's response. Raises ClientError."""
-    from ...client.projects.git import find_commit
+    from ...client.projects.git import describe_head_commit
 
-    if options.directory and (commit := find_commit(Path(options.directory))):
+    if options.upload_directory and (commit := describe_head_commit(Path(options.upload_directory))):
         description = {**description, "environment": {COMMIT_VARIABLE: commit, **description["environment"]}}
-    expression, zone = _expression_and_zone(options)
+    expression, zone = _cron_expression_and_zone(options)
     client = create_client(options.connection)
     return client.put_schedule(options.name, expression, description, zone, uploads, dry_run=options.dry_run, notify=options.notify or "")
 
 
-def submit(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> int:
+def deploy_schedule(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> int:
     """Create or update the schedule, and print its changes and the times of its next runs."""
     from ..schedule_text import describe_changes, describe_past_occurrences
 
-    row = _deploy(options, description, uploads)
+    row = _send_schedule(options, description, uploads)
     if row["warning"]:
         warn(row["warning"])
     if "disconnect_timeout_s" not in options.job_fields:
@@ -104,15 +110,15 @@ def submit(options: SubmitOptions, description: Mapping[str, Any], uploads: Uplo
         return 0
     print(f"The schedule {options.name} was {'created' if row['created'] else 'updated'}.")
     for line in (*describe_changes(row), *_describe_next_runs(row), *describe_past_occurrences(row)):
-        print(plain(line))
+        print(replace_control_characters(line))
     return 0
 
 
 def _describe_next_runs(row: Mapping[str, Any]) -> list[str]:
-    from ..schedule_text import with_weekday
+    from ..schedule_text import prefix_with_weekday
 
     if row["state"] == "PAUSED":
         return [f"It stays paused. To resume it, run: sparkd schedule resume {row['name']}"]
     if row["state"] == "BLOCKED":
         return [f"It stays blocked, because {row['reason']}; {row['problems'][0]['fix']}."]
-    return [f"Next runs ({row['time_zone']}):", *(f"  {with_weekday(next_time)}" for next_time in row["next_times"])]
+    return [f"Next runs ({row['time_zone']}):", *(f"  {prefix_with_weekday(next_time)}" for next_time in row["next_times"])]

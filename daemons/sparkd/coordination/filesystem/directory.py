@@ -32,7 +32,7 @@ KIND = re.compile(r"[a-z][a-z_-]{0,31}")
 
 
 class RecoveryDirectory:
-    """One leader's access to the recovery directory, while it holds the lock. All methods except `write_files` run on one thread."""
+    """One leader's access to the recovery directory, while it holds the lock. All methods except `write_checkpoint` run on one thread."""
 
     def __init__(self, path: Path, number: int, still: Callable[[], bool] = lambda: True) -> None:
         """Create the store for the leader with epoch `number`.
@@ -57,23 +57,23 @@ class RecoveryDirectory:
 
     # --- reading ------------------------------------------------------------------------------------------------------
 
-    def load(self) -> Loaded:
+    def load_records(self) -> Loaded:
         """Read the record files, then replay the journals. Raises OSError."""
         (self.path / "records").mkdir(mode=0o750, exist_ok=True)
         (self.path / "set-aside").mkdir(mode=0o750, exist_ok=True)
         aside: list[SetAside] = []
         found, unreadable = read_records(self.path)
         for kind, name, why in unreadable:
-            aside.append(self._quarantine(kind, name, self.path / "records" / kind / name, why))
-        for path in journals(self.path):
-            puts, why = replay(path)
+            aside.append(self._quarantine_record(kind, name, self.path / "records" / kind / name, why))
+        for path in list_journals(self.path):
+            puts, why = read_journal_writes(path)
             self.old.append((path, why))
             match = JOURNAL.fullmatch(path.name)
             if match and int(match[1]) == self.number:  # This leader wrote the journal itself, so continue numbering from it.
                 self.part = self.in_files = self.beginning = int(match[2])
             for put in puts:
                 self.dirty[put.key] = put
-                apply(found, put)
+                apply_journal_write(found, put)
             # `why` is set if the end of the journal is unreadable, usually after a crash during an append. The cause could also be disk
             # corruption, so the journal is kept in the quarantine directory instead of being deleted.
             if why:
@@ -85,32 +85,32 @@ class RecoveryDirectory:
         contents: dict[str, bytes | None] = {}
         for name in sample:
             with contextlib.suppress(OSError):  # A quarantined record that cannot be read is still reported, by name only.
-                contents[name] = files.read(parent / name, RECORD_LIMIT)
-        aside += quarantine.found(names, str(parent), contents, aside)
+                contents[name] = files.read_with_limit(parent / name, RECORD_LIMIT)
+        aside += quarantine.list_quarantined_records(names, str(parent), contents, aside)
         ordered = sorted(found.values(), key=lambda record: (record.order, record.kind, record.id))
         self.known = RecordIndex(
             {(record.kind, record.id): record.order for record in ordered}, max((record.order for record in ordered), default=0)
         )
-        return Loaded(tuple(record.stored() for record in ordered), tuple(aside))
+        return Loaded(tuple(record.to_stored_record() for record in ordered), tuple(aside))
 
-    def _quarantine(self, kind: str, name: str, path: Path, why: str) -> SetAside:
-        target = self.path / "set-aside" / quarantine.name(kind, name, self.number)
+    def _quarantine_record(self, kind: str, name: str, path: Path, why: str) -> SetAside:
+        target = self.path / "set-aside" / quarantine.quarantine_entry_name(kind, name, self.number)
         try:
             path.rename(target)
             files.sync_directory(target.parent)
         except OSError as error:
             log.error("event=not_set_aside path=%s why=%r", path, error.strerror)
             target = path
-        log.error("event=record_set_aside kind=%s id=%s where=%s why=%r", kind, records.id_of(name), target, why)
-        return SetAside(kind, records.id_of(name), why, str(target))
+        log.error("event=record_set_aside kind=%s id=%s where=%s why=%r", kind, records.node_name_to_record_id(name), target, why)
+        return SetAside(kind, records.node_name_to_record_id(name), why, str(target))
 
     # --- writing ------------------------------------------------------------------------------------------------------
 
-    def append(self, puts: Sequence[Put], request_id: str) -> None:
+    def append_to_journal(self, puts: Sequence[Put], request_id: str) -> None:
         """Make a batch durable. Raises OSError if the batch is not stored, and OutcomeUnknown if it may be."""
-        raw = journal.encode(puts, request_id)
+        raw = journal.encode_batch(puts, request_id)
         if self.handle < 0:
-            self._begin()
+            self._open_next_journal()
         view = memoryview(raw)
         try:
             while view:
@@ -119,18 +119,18 @@ class RecoveryDirectory:
         except OSError as error:
             # `view` holds the bytes that were not written. Readers discard a partly written batch, because its checksum fails. A fully
             # written batch may have reached the disk, so its outcome is unknown if the rollback also fails.
-            if not self._undo() and not view:
+            if not self._roll_back_append() and not view:
                 raise OutcomeUnknown(f"cannot sync or roll back the journal in {self.path}: {error.strerror}") from None
             raise
         self.size += len(raw)
         for put in puts:
             self.dirty[put.key] = put
-        self.known.stored(puts)
+        self.known.record_committed_writes(puts)
         if self.size > CHECKPOINT_BYTES:
             with contextlib.suppress(OSError):  # An error on close can be ignored, because the batch is already durable.
-                self._close()  # The next append starts a new journal.
+                self._close_journal_file()  # The next append starts a new journal.
 
-    def _begin(self) -> None:
+    def _open_next_journal(self) -> None:
         """Create and open this leader's next journal file."""
         self.part += 1
         path = self.path / f"journal-{self.number}-{self.part}"
@@ -143,7 +143,7 @@ class RecoveryDirectory:
             self.handle = -1
             raise
 
-    def _undo(self) -> bool:
+    def _roll_back_append(self) -> bool:
         """Roll back a failed append, and return whether that succeeded.
 
         The journal is also closed, because the state of its cached pages is undefined after a failed fsync.
@@ -155,29 +155,29 @@ class RecoveryDirectory:
             return False
         finally:
             with contextlib.suppress(OSError):
-                self._close()
+                self._close_journal_file()
         return True
 
-    def _close(self) -> None:
+    def _close_journal_file(self) -> None:
         handle, self.handle = self.handle, -1
         if handle >= 0:
             os.close(handle)
 
-    def due(self, quiet: bool) -> bool:
+    def is_checkpoint_due(self, quiet: bool) -> bool:
         """Return whether a checkpoint should start now. `quiet` means that there has been no recent commit."""
         # `append` closes a journal when it is full. Count the journals that have not been copied into the record files yet. If there is any
         # besides the open journal, a full journal is waiting for a checkpoint.
         full = self.part - self.in_files > (self.handle >= 0)
         return not self.covered and bool(self.dirty or self.old) and (quiet or full or bool(self.old))
 
-    def begin_files(self) -> None:
-        """Begin a checkpoint by moving the dirty records to `pending`, where `write_files` reads them."""
-        self._close()
+    def begin_checkpoint(self) -> None:
+        """Begin a checkpoint by moving the dirty records to `pending`, where `write_checkpoint` reads them."""
+        self._close_journal_file()
         self.pending, self.dirty = self.dirty, {}
         self.covered = [*self.old, *((self.path / f"journal-{self.number}-{part}", "") for part in range(self.in_files + 1, self.part + 1))]
         self.beginning = self.part
 
-    def write_files(self) -> None:
+    def write_checkpoint(self) -> None:
         """Write the pending records to their files, then delete the journals that held them. Runs on the checkpoint thread.
 
         Raises OSError, or InterruptedError if `stopping` is set or leadership is lost.
@@ -186,14 +186,14 @@ class RecoveryDirectory:
         for put in list(self.pending.values()):
             if self.stopping.is_set() or not self.still():
                 raise InterruptedError("stopped")
-            target = self.path / "records" / put.key[0] / records.node_name(put.key[1])
+            target = self.path / "records" / put.key[0] / records.record_id_to_node_name(put.key[1])
             if put.raw is None:
                 target.unlink(missing_ok=True)
             else:
                 if not target.parent.is_dir():
                     target.parent.mkdir(mode=0o750)
                     files.sync_directory(target.parent.parent)
-                files.replace(target, put.raw, directory_too=False)
+                files.replace_atomically(target, put.raw, directory_too=False)
             if target.parent.is_dir():
                 directories.add(target.parent)
         for directory in directories:
@@ -206,7 +206,7 @@ class RecoveryDirectory:
             else:
                 path.unlink(missing_ok=True)
 
-    def end_files(self, written: bool) -> None:
+    def finish_checkpoint(self, written: bool) -> None:
         """Finish a checkpoint. If it failed, mark its records as dirty again so that the next checkpoint writes them."""
         if written:
             self.old = []
@@ -215,30 +215,30 @@ class RecoveryDirectory:
             self.dirty = {**self.pending, **self.dirty}
         self.pending, self.covered = {}, []
 
-    def end(self) -> None:
+    def close_journal(self) -> None:
         """Close the journal without a checkpoint. The next leader replays it."""
-        self._close()
+        self._close_journal_file()
 
 
-def journals(path: Path) -> list[Path]:
+def list_journals(path: Path) -> list[Path]:
     """Return the journals, the oldest first. Raises OSError."""
     found = [(int(match[1]), int(match[2]), entry) for entry in path.iterdir() if (match := JOURNAL.fullmatch(entry.name))]
     return [entry for _, _, entry in sorted(found)]
 
 
-def replay(path: Path) -> tuple[list[Put], str]:
+def read_journal_writes(path: Path) -> tuple[list[Put], str]:
     """Return a journal's writes in order, and an error message if its end is unreadable. Raises OSError."""
-    raw = files.read(path, JOURNAL_LIMIT) or b""
-    batches, why = journal.decode(raw)
+    raw = files.read_with_limit(path, JOURNAL_LIMIT) or b""
+    batches, why = journal.decode_batches(raw)
     return [put for batch in batches for put in batch.puts], why
 
 
-def apply(found: dict[Key, records.Decoded], put: Put) -> None:
+def apply_journal_write(found: dict[Key, records.Decoded], put: Put) -> None:
     """Apply one journal write to the records in `found`."""
     found.pop(put.key, None)
     if put.raw is not None:
         with contextlib.suppress(records.Unreadable):  # This should not happen, because the batch's checksum was verified.
-            found[put.key] = records.decode(put.raw, put.key[0], records.node_name(put.key[1]))
+            found[put.key] = records.decode(put.raw, put.key[0], records.record_id_to_node_name(put.key[1]))
 
 
 def read_records(path: Path) -> tuple[dict[Key, records.Decoded], list[tuple[str, str, str]]]:
@@ -253,7 +253,7 @@ def read_records(path: Path) -> tuple[dict[Key, records.Decoded], list[tuple[str
             if entry.name.startswith("."):
                 continue  # Skip temporary files left by an interrupted write.
             try:
-                record = records.decode(files.read(entry, RECORD_LIMIT) or b"", directory.name, entry.name)
+                record = records.decode(files.read_with_limit(entry, RECORD_LIMIT) or b"", directory.name, entry.name)
             except IsADirectoryError:
                 unreadable.append((directory.name, entry.name, "expected a file, but found a directory"))
             except records.Unreadable as error:

@@ -33,7 +33,7 @@ from typing import TypeVar
 from ...core.effects import Write
 from ...core.values import Epoch
 from ...settings import RecoverySettings
-from ...util.clock import boot_s
+from ...util.clock import seconds_since_boot
 from ...util.tasks import restart_on_error
 from .. import files, lease
 from ..api import Listener, Loaded, MasterAddress, Misconfigured, NotLeader, OutcomeUnknown, StoreUnavailable
@@ -63,7 +63,7 @@ MARKERS = ("cluster", ".spark-ha-recovery")
 class FilesystemEngine(LeasedEngine[Term]):
     """Coordination engine on a shared directory. Disk operations run in order on a dedicated thread."""
 
-    def __init__(self, settings: RecoverySettings, clock: Callable[[], float] = boot_s) -> None:
+    def __init__(self, settings: RecoverySettings, clock: Callable[[], float] = seconds_since_boot) -> None:
         if settings.directory is None or not settings.directory.is_absolute():
             raise Misconfigured(
                 f"spark.deploy.recoveryDirectory={str(settings.directory or '')!r}: recoveryMode FILESYSTEM needs an absolute path"
@@ -91,7 +91,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._last_commit_ms = 0.0
         self._last_commit_at = 0.0
         self._problem = ""
-        self._boot = latch_record.boot_id()
+        self._boot = latch_record.read_boot_id()
 
     # --- the interface ------------------------------------------------------------------------------------------------
 
@@ -99,55 +99,55 @@ class FilesystemEngine(LeasedEngine[Term]):
         """Join the election. Raises Misconfigured."""
         self._me, self._listener = me, listener
         self._worker = files.IoThread("sparkd-recovery-directory")
-        self._task = asyncio.create_task(restart_on_error(self._run))
-        self._standbys_task = asyncio.create_task(restart_on_error(self._list_standbys))
+        self._task = asyncio.create_task(restart_on_error(self._run_election_loop))
+        self._standbys_task = asyncio.create_task(restart_on_error(self._maintain_standby_files))
 
     async def load(self) -> Loaded:
         """Read all records."""
-        term = self._leading()
-        store = self._new_store(term.epoch)
+        term = self._require_leadership()
+        store = self._create_store(term.epoch)
         before, self._store = self._store, None
         if before is not None:
             before.stopping.set()
             self._ending = before
 
-        def load() -> Loaded:
-            self._end_store()
-            return store.load()
+        def close_previous_and_load() -> Loaded:
+            self._close_previous_store()
+            return store.load_records()
 
         try:
-            loaded = await self._run_io(term, load)
+            loaded = await self._run_on_io_thread(term, close_previous_and_load)
         except OSError as error:
             raise StoreUnavailable(f"{self.path}: {error.strerror}: {error.filename}") from None
-        self._check(term)
+        self._require_active_term(term)
         self._store = store
         return loaded
 
     async def commit(self, batch: Sequence[Write], request_id: str) -> None:
         """Store a batch with one append to the journal."""
-        term, store = self._leading(), self._store
+        term, store = self._require_leadership(), self._store
         if store is None:
-            store = self._store = self._new_store(term.epoch)
-        puts = store.known.encode(batch)
+            store = self._store = self._create_store(term.epoch)
+        puts = store.known.encode_writes(batch)
         began = self.clock()
 
-        def append() -> bool:
-            if not self.counter.still(term.epoch):
+        def append_if_still_leader() -> bool:
+            if not self.counter.is_still_leader(term.epoch):
                 return False
-            store.append(puts, request_id)
+            store.append_to_journal(puts, request_id)
             try:
-                return self.counter.still(term.epoch)
+                return self.counter.is_still_leader(term.epoch)
             except OSError as error:
                 raise OutcomeUnknown(f"cannot check the lock in {self.path} after a write: {error.strerror}") from None
 
         try:
-            stored = await self._run_io(term, append)
+            stored = await self._run_on_io_thread(term, append_if_still_leader)
         except OSError as error:
             raise StoreUnavailable(f"cannot write to {self.path}: {error.strerror}") from None
         if not stored:
-            self._lost_lock(term)
-        self._check(term, ignore_lease=True)
-        self._extend_lease(began, lease.length(SESSION_S))
+            self._handle_lost_lock(term)
+        self._require_active_term(term, ignore_lease=True)
+        self._extend_lease(began, lease.lease_length_s(SESSION_S))
         self._commits += 1
         self._last_commit_at = self.clock()
         self._last_commit_ms = (self._last_commit_at - began) * 1000
@@ -156,9 +156,9 @@ class FilesystemEngine(LeasedEngine[Term]):
         """Give up leadership and release the lock."""
         self._stopped.set()
         led = self._term is not None
-        self._depose("stepping down")
+        self._end_leadership("stepping down")
         if self._worker is not None:
-            jobs = [asyncio.ensure_future(self._worker.run(lambda: self._release(led)))]
+            jobs = [asyncio.ensure_future(self._worker.run_on_io_thread(lambda: self._release_leader_lock(led)))]
             if self._task is not None:
                 jobs.append(asyncio.ensure_future(self._task))
             await asyncio.wait(jobs, timeout=1.5)
@@ -170,7 +170,7 @@ class FilesystemEngine(LeasedEngine[Term]):
             if task is not None:
                 task.cancel()
         if self._worker is not None:
-            self._worker.end()
+            self._worker.stop_thread()
             self._worker = None
 
     def set_stale(self, stale: bool) -> None:
@@ -184,7 +184,7 @@ class FilesystemEngine(LeasedEngine[Term]):
     def masters(self) -> tuple[MasterAddress, ...]:
         """Return the leader, this master and the other standbys. A standby of 0.7.0 does not publish its address."""
         masters: dict[str, MasterAddress] = {}
-        for master in filter(None, (self._leader, self._me, *self._standbys.running)):
+        for master in filter(None, (self._leader, self._me, *self._standbys.running_standbys)):
             masters.setdefault(master.url, master)
         return tuple(masters.values())
 
@@ -204,23 +204,23 @@ class FilesystemEngine(LeasedEngine[Term]):
 
     # --- leadership ---------------------------------------------------------------------------------------------------
 
-    async def _run_io(self, term: Term, function: Callable[[], T]) -> T:
+    async def _run_on_io_thread(self, term: Term, function: Callable[[], T]) -> T:
         """Run a function on the I/O thread. Raises NotLeader if this master loses leadership first, or OSError."""
         if self._worker is None:
             raise NotLeader("the engine is closed")
-        return await self._within_term(term, self._worker.run(function))
+        return await self._await_while_leader(term, self._worker.run_on_io_thread(function))
 
-    def _new_store(self, epoch: Epoch) -> RecoveryDirectory:
-        return RecoveryDirectory(self.path, epoch.number, partial(self.counter.still, epoch))
+    def _create_store(self, epoch: Epoch) -> RecoveryDirectory:
+        return RecoveryDirectory(self.path, epoch.number, partial(self.counter.is_still_leader, epoch))
 
-    def _depose(self, why: str) -> None:
+    def _end_leadership(self, why: str) -> None:
         store, self._store = self._store, None
         if store is not None:
             store.stopping.set()
             self._ending = store
-        super()._depose(why)
+        super()._end_leadership(why)
 
-    def _lost_lock(self, term: Term) -> None:
+    def _handle_lost_lock(self, term: Term) -> None:
         """Stop the engine because locking has failed: another master was elected, or the lock file was deleted or replaced."""
         if self._term is not term:
             return
@@ -228,33 +228,33 @@ class FilesystemEngine(LeasedEngine[Term]):
             f"locking failed in {self.path}: another master became leader while this master held the lock, or the lock file was deleted. "
             "spark.deploy.recoveryDirectory must be one directory for all masters, on a file system with working locks (local, NFSv4)"
         )
-        self._misconfigured(error)
+        self._report_misconfiguration(error)
 
-    def _misconfigured(self, error: Misconfigured) -> None:
+    def _report_misconfiguration(self, error: Misconfigured) -> None:
         self._stopped.set()
-        super()._misconfigured(error)
+        super()._report_misconfiguration(error)
 
-    def _release(self, led: bool) -> None:
+    def _release_leader_lock(self, led: bool) -> None:
         """Close the store, remove the leader file and release the lock. Runs on the I/O thread."""
-        self._end_store()
+        self._close_previous_store()
         if led:
-            current = read_leader(self.path)
-            if current is not None and current[1] == self._identity():
+            current = read_leader_file(self.path)
+            if current is not None and current[1] == self._process_identity():
                 (self.path / "leader").unlink(missing_ok=True)
-        self.counter.lock.release()
+        self.counter.lock.release_lock()
 
-    def _end_store(self) -> None:
+    def _close_previous_store(self) -> None:
         """Wait for a running checkpoint, then close the previous `RecoveryDirectory` object. Runs on the I/O thread."""
         store, self._ending = self._ending, None
         if self._writing is not None:
             self._writing.join()
             self._writing = None
         if store is not None:
-            store.end()
+            store.close_journal()
 
     # --- the loop -----------------------------------------------------------------------------------------------------
 
-    async def _run(self) -> None:
+    async def _run_election_loop(self) -> None:
         worker = self._worker
         if worker is None:
             return
@@ -264,81 +264,81 @@ class FilesystemEngine(LeasedEngine[Term]):
             sent = self.clock()
             try:
                 if term is None:
-                    elected = None if self._withdrawn else await worker.run(self._try_elect)
+                    elected = None if self._withdrawn else await worker.run_on_io_thread(self._try_to_become_leader)
                     if elected is not None and not self._stopped.is_set():
-                        self._begin(Term(elected), sent, lease.length(SESSION_S))
-                        self._led_by(self._me)
+                        self._begin_term(Term(elected), sent, lease.lease_length_s(SESSION_S))
+                        self._report_leader_change(self._me)
                     elif self.clock() - polled_at >= 0.5 and not self._stopped.is_set():
                         polled_at = self.clock()
-                        await self._follow_leader(worker)
+                        await self._poll_leader_file(worker)
                 else:
-                    job = asyncio.ensure_future(worker.run(partial(self._heartbeat, term.epoch)))
+                    job = asyncio.ensure_future(worker.run_on_io_thread(partial(self._run_leader_heartbeat, term.epoch)))
                     while not job.done() and self._term is term:
                         await asyncio.wait([job], timeout=max(0.01, min(0.25, self.lease_left_s())))
-                        self._suspend_when_due()
+                        self._suspend_if_lease_expired()
                     if self._term is term and not job.result():
-                        self._lost_lock(term)
+                        self._handle_lost_lock(term)
                     elif self._term is term:
-                        self._extend_lease(sent, lease.length(SESSION_S))
-                        await self._yield_if_unfit(worker)
+                        self._extend_lease(sent, lease.lease_length_s(SESSION_S))
+                        await self._step_down_if_stale_or_withdrawn(worker)
                 self._problem = ""
             except Misconfigured as error:
-                self._misconfigured(error)
+                self._report_misconfiguration(error)
                 return
             except OSError as error:
                 why = f"{error.strerror}: {error.filename or self.path}"
                 if why != self._problem:
                     self._problem = why
                     log.warning("event=waiting_for_directory why=%r", why)
-                self._suspend_when_due()
+                self._suspend_if_lease_expired()
             await wait_until_set(self._stopped, POLL_S if self._term is None else BEAT_S * 0.5)
-            self._suspend_when_due()
+            self._suspend_if_lease_expired()
 
-    async def _follow_leader(self, worker: files.IoThread) -> None:
+    async def _poll_leader_file(self, worker: files.IoThread) -> None:
         """Read the leader file as a standby, and request the lock if only the leader is stale."""
-        found = await worker.run(partial(read_leader, self.path))
+        found = await worker.run_on_io_thread(partial(read_leader_file, self.path))
         leader = found[0] if found else None
-        self._led_by(leader)
+        self._report_leader_change(leader)
         if leader is not None and leader.stale and not self._stale and not self._withdrawn:
-            await worker.run(self._successor_file.touch)
+            await worker.run_on_io_thread(self._successor_file.touch)
 
-    async def _list_standbys(self) -> None:
+    async def _maintain_standby_files(self) -> None:
         """Update the standbys' files on a separate thread, so that a slow file delays no lease, commit or election."""
 
-        def update(is_standby: bool) -> None:
+        def update_standby_files(is_standby: bool) -> None:
             if os.path.lexists(self.path / "leader"):  # Without that file, the directory may be an empty mount point.
-                self._standbys.update(self._me, is_standby)
+                self._standbys.sync_address_files(self._me, is_standby)
 
         thread = files.IoThread("sparkd-standbys")
         try:
             while not self._stopped.is_set():
-                await thread.run(partial(update, self._term is None and not self._withdrawn))
+                await thread.run_on_io_thread(partial(update_standby_files, self._term is None and not self._withdrawn))
                 await wait_until_set(self._stopped, BEAT_S * 0.5)
         finally:
-            thread.end()
+            thread.stop_thread()
 
-    async def _yield_if_unfit(self, worker: files.IoThread) -> None:
+    async def _step_down_if_stale_or_withdrawn(self, worker: files.IoThread) -> None:
         """Release the lock for YIELD_S seconds if this leader has withdrawn, or is stale and a standby has requested the lock."""
         if self._withdrawn:
-            self._depose("this master has withdrawn from the election")
+            self._end_leadership("this master has withdrawn from the election")
         elif self._successor_waits:
-            self._depose("this master missed a key rotation, and another master can lead")
+            self._end_leadership("this master missed a key rotation, and another master can lead")
         else:
             return
-        self._led_by(None)
-        await worker.run(partial(self._release, led=True))
+        self._report_leader_change(None)
+        await worker.run_on_io_thread(partial(self._release_leader_lock, led=True))
         await wait_until_set(self._stopped, YIELD_S)
 
     # --- run on the I/O thread ----------------------------------------------------------------------------------------
 
-    def _identity(self) -> str:
+    def _process_identity(self) -> str:
         return f"{self._boot} {os.getpid()} {id(self)}"
 
-    def _try_elect(self) -> Epoch | None:
+    def _try_to_become_leader(self) -> Epoch | None:
         """Try to take the lock and increment the epoch number. Raises Misconfigured, OSError."""
-        self._check_mounted()
-        self.counter.prepare()
-        if not self.counter.lock.acquire():
+        self._check_directory_mounted()
+        self.counter.create_directory()
+        if not self.counter.lock.try_acquire_lock():
             self._saw_lock_held = True
             return None
         try:
@@ -346,14 +346,14 @@ class FilesystemEngine(LeasedEngine[Term]):
                 self._check_no_other_leader()
             self._checked = True
             self._successor_file.unlink(missing_ok=True)
-            epoch = self.counter.advance()
-            self._write_leader()
+            epoch = self.counter.increment_epoch()
+            self._write_leader_file()
         except BaseException:
-            self.counter.lock.release()
+            self.counter.lock.release_lock()
             raise
         return epoch
 
-    def _check_mounted(self) -> None:
+    def _check_directory_mounted(self) -> None:
         """Raise OSError if the cluster's files were in the recovery directory earlier and are now missing.
 
         This happens if the file system is unmounted. Without this check, a standby would start a new cluster in the empty mount point.
@@ -369,44 +369,44 @@ class FilesystemEngine(LeasedEngine[Term]):
         A running leader rewrites the leader file every second. If another host wrote that file recently, watch it for a few seconds. A
         change means that the file system's locks do not work, and raises Misconfigured. Also raises OSError.
         """
-        first = read_leader(self.path)
+        first = read_leader_file(self.path)
         if first is None or first[1].split(" ")[0] == self._boot or time.time() - (self.path / "leader").stat().st_mtime > FRESH_S:
             return
         end = time.monotonic() + 2.5 * BEAT_S
         while time.monotonic() < end and not self._stopped.is_set():
             time.sleep(0.1)
-            now = read_leader(self.path)
+            now = read_leader_file(self.path)
             if now is not None and now[1:] != first[1:]:
                 raise Misconfigured(
                     f"locking failed in {self.path}: this master acquired the lock while {now[0].url} is still the leader. "
                     "spark.deploy.recoveryDirectory needs a file system with working locks (local, NFSv4)"
                 )
 
-    def _heartbeat(self, epoch: Epoch) -> bool:
+    def _run_leader_heartbeat(self, epoch: Epoch) -> bool:
         """Verify the lock and epoch, refresh the leader file, and start or finish a checkpoint. Return False if leadership is lost."""
-        if not self.counter.still(epoch):
+        if not self.counter.is_still_leader(epoch):
             return False
         self._successor_waits = self._stale and self._successor_file.exists()
         self._beats += 1
         if self._beats % 2 == 0:
             try:
-                self._write_leader()
+                self._write_leader_file()
             except OSError as error:  # With a full or read-only disk, commits fail but this master remains the leader.
                 log.debug("event=leader_not_written why=%r", error.strerror)
         store = self._store
-        if store is not None and self._writing is None and store.due(self.clock() - self._last_commit_at > QUIET_S):
-            store.begin_files()
-            self._writing = threading.Thread(target=self._write_files, args=(store,), name="sparkd-record-files", daemon=True)
+        if store is not None and self._writing is None and store.is_checkpoint_due(self.clock() - self._last_commit_at > QUIET_S):
+            store.begin_checkpoint()
+            self._writing = threading.Thread(target=self._run_checkpoint, args=(store,), name="sparkd-record-files", daemon=True)
             self._writing.start()
         elif store is not None and self._writing is not None and not self._writing.is_alive():
             self._writing = None
-            store.end_files(self._written)
+            store.finish_checkpoint(self._written)
         return True
 
-    def _write_files(self, store: RecoveryDirectory) -> None:
+    def _run_checkpoint(self, store: RecoveryDirectory) -> None:
         """Run a checkpoint. It has its own thread because it can take long and must not block commits."""
         try:
-            store.write_files()
+            store.write_checkpoint()
         except (OSError, Misconfigured) as error:
             self._written = False
             if not isinstance(error, InterruptedError):
@@ -414,20 +414,27 @@ class FilesystemEngine(LeasedEngine[Term]):
         else:
             self._written = True
 
-    def _write_leader(self) -> None:
+    def _write_leader_file(self) -> None:
         me = self._me
-        fields = {"host": me.host, "port": me.port, "web_ui": me.web_ui, "rest": me.rest, "owner": self._identity(), "beat": self._beats}
+        fields = {
+            "host": me.host,
+            "port": me.port,
+            "web_ui": me.web_ui,
+            "rest": me.rest,
+            "owner": self._process_identity(),
+            "beat": self._beats,
+        }
         if self._stale:
             fields["stale"] = True
-        files.replace(self.path / "leader", json.dumps(fields).encode() + b"\n", durable=False)
+        files.replace_atomically(self.path / "leader", json.dumps(fields).encode() + b"\n", durable=False)
 
 
-def read_leader(path: Path) -> tuple[MasterAddress, str, int] | None:
+def read_leader_file(path: Path) -> tuple[MasterAddress, str, int] | None:
     """Return the address, process identity and heartbeat count from the leader file, or None if it is missing or invalid.
 
     Raises OSError.
     """
-    raw = files.read(path / "leader", LEADER_LIMIT)
+    raw = files.read_with_limit(path / "leader", LEADER_LIMIT)
     try:
         value = json.loads(raw or b"")
         host, web_ui, rest, owner = (value[name] for name in ("host", "web_ui", "rest", "owner"))

@@ -26,20 +26,20 @@ class Batch:
     puts: tuple[Put, ...]
 
 
-def encode(puts: Sequence[Put], request_id: str) -> bytes:
+def encode_batch(puts: Sequence[Put], request_id: str) -> bytes:
     """Serialize a batch for appending to a journal."""
     body = b"".join(put.raw or b"" for put in puts)
     entries = [[*put.key, put.order, -1 if put.raw is None else len(put.raw)] for put in puts]
     head: dict[str, Any] = {"format": FORMAT, "request": request_id, "entries": entries}
-    head["sha256"] = _sum(head, body)
+    head["sha256"] = _compute_checksum(head, body)
     return json.dumps(head, separators=(",", ":")).encode() + b"\n" + body + b"\n"
 
 
-def _sum(head: dict[str, Any], body: bytes) -> str:
+def _compute_checksum(head: dict[str, Any], body: bytes) -> str:
     return hashlib.sha256(json.dumps([head["format"], head["request"], head["entries"]]).encode() + b"\n" + body).hexdigest()
 
 
-def decode(raw: bytes) -> tuple[list[Batch], str]:
+def decode_batches(raw: bytes) -> tuple[list[Batch], str]:
     """Parse a journal. Return its readable batches, and an error message if the rest is unreadable (otherwise "")."""
     batches: list[Batch] = []
     at = 0
@@ -49,7 +49,7 @@ def decode(raw: bytes) -> tuple[list[Batch], str]:
             head: Any = json.loads(raw[at:end]) if end >= 0 else None
             if isinstance(head, dict) and isinstance(head.get("format"), int) and head["format"] > FORMAT:
                 return batches, f"written by a newer version of sparkd (format {head['format']}; this version reads format {FORMAT})"
-            puts, after = _puts(head, raw, end + 1)
+            puts, after = _parse_batch_writes(head, raw, end + 1)
         except (ValueError, TypeError, KeyError, RecursionError):
             return batches, f"truncated or corrupt at byte {at}"
         batches.append(Batch(str(head["request"]), puts))
@@ -57,7 +57,7 @@ def decode(raw: bytes) -> tuple[list[Batch], str]:
     return batches, ""
 
 
-def _puts(head: Any, raw: bytes, at: int) -> tuple[tuple[Put, ...], int]:
+def _parse_batch_writes(head: Any, raw: bytes, at: int) -> tuple[tuple[Put, ...], int]:
     puts, begin = [], at
     for kind, record_id, order, length in head["entries"]:
         if not isinstance(kind, str) or not isinstance(record_id, str) or not isinstance(order, int) or not isinstance(length, int):
@@ -67,6 +67,6 @@ def _puts(head: Any, raw: bytes, at: int) -> tuple[tuple[Put, ...], int]:
         else:
             puts.append(Put((kind, record_id), raw[at : at + length], order))
             at += length
-    if raw[at : at + 1] != b"\n" or head["sha256"] != _sum(head, raw[begin:at]):
+    if raw[at : at + 1] != b"\n" or head["sha256"] != _compute_checksum(head, raw[begin:at]):
         raise ValueError("wrong checksum")
     return tuple(puts), at + 1

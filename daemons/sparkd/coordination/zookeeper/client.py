@@ -22,7 +22,7 @@ from kazoo.security import OPEN_ACL_UNSAFE
 
 from ..api import RECORD_LIMIT
 from ..lease import MAX_TIMEOUT_SHARE
-from ..waiting import settle, wait_until_set
+from ..waiting import complete_future, wait_until_set
 from .kazoo_patches import USER, Client
 
 log = logging.getLogger(__name__)
@@ -89,7 +89,7 @@ _ERRORS: tuple[tuple[type[BaseException], type[BridgeError]], ...] = (
 )
 
 
-def translate(error: BaseException) -> BridgeError:
+def translate_kazoo_error(error: BaseException) -> BridgeError:
     """Convert a kazoo exception to the corresponding BridgeError."""
     for theirs, ours in _ERRORS:
         if isinstance(error, theirs):
@@ -144,33 +144,33 @@ class Bridge:
         self._watchers: dict[Callable[[], None], Callable[[object], None]] = {}
 
     @property
-    def session_s(self) -> float:
+    def session_timeout_s(self) -> float:
         """The session timeout in seconds: the requested value until connected, then the negotiated value."""
-        return self.client.session_s
+        return self.client.session_timeout_s
 
     @property
-    def seen(self) -> int:
+    def last_seen_zxid(self) -> int:
         """The highest transaction id (zxid) seen in a response, or 0. A server whose latest zxid is lower rejects this client."""
         return int(self.client.kazoo.last_zxid)
 
     def start(self) -> None:
         """Start connecting in the background."""
-        self.client.kazoo.add_listener(self._listen)
+        self.client.kazoo.add_listener(self._forward_state_change)
         self.client.start()
-        # The `dead` property reads the flag `connection_stopped`, which stays set until kazoo's new thread runs. Clear the flag now, so
+        # The `is_connection_thread_dead` property reads the flag `connection_stopped`, which stays set until kazoo's new thread runs. Clear the flag now, so
         # that a client that has just started is not reported as dead.
         self.client.connection.connection_stopped.clear()
         self._started = True
 
-    def _to_loop(self, function: Callable[..., None], *arguments: object) -> None:
+    def _call_on_event_loop(self, function: Callable[..., None], *arguments: object) -> None:
         """Call a function on the event loop from kazoo's threads; the loop may be closed already."""
         with contextlib.suppress(RuntimeError):
             self._loop.call_soon_threadsafe(function, *arguments)
 
-    def _listen(self, state: str) -> None:
-        self._to_loop(self._changed, str(state), self.client.session_id)
+    def _forward_state_change(self, state: str) -> None:
+        self._call_on_event_loop(self._handle_state_change, str(state), self.client.session_id)
 
-    def _changed(self, state: str, session: int) -> None:
+    def _handle_state_change(self, state: str, session: int) -> None:
         if self._closed:
             return
         self.connected = state == "CONNECTED"
@@ -179,31 +179,33 @@ class Bridge:
         self.changed(state)
 
     @property
-    def dead(self) -> bool:
+    def is_connection_thread_dead(self) -> bool:
         """Whether kazoo's connection thread has died. If so, the session is lost and the caller must create a new client."""
         return not self._closed and self._started and bool(self.client.connection.connection_stopped.is_set())
 
-    def drop(self, why: str) -> None:
+    def drop_server_connection(self, why: str) -> None:
         """Disconnect from the current server and continue the session on another server."""
-        if self.client.connection.drop():
-            log.warning("event=server_dropped server=%s why=%r", self.client.server, why)
+        if self.client.connection.drop_server_connection():
+            log.warning("event=server_dropped server=%s why=%r", self.client.current_server_address, why)
 
-    def avoid(self, host: str) -> None:
+    def avoid_server_on_host(self, host: str) -> None:
         """Avoid the server on `host` as long as other servers respond. Pass "" to avoid no server."""
-        if self.client.connection.avoid(host):
+        if self.client.connection.avoid_server_on_host(host):
             log.info(
                 "event=server_left server=%s why='this server shares a host with the leader, so both could fail together'",
-                self.client.server,
+                self.client.current_server_address,
             )
 
-    def watcher(self, wake: Callable[[], None]) -> Callable[[object], None]:
+    def get_watch_callback(self, wake: Callable[[], None]) -> Callable[[object], None]:
         """Return a kazoo watch function that calls `wake` on the event loop.
 
         The same `wake` always gives the same function object, so kazoo does not register duplicate watches.
         """
-        return self._watchers.setdefault(wake, lambda _event: self._to_loop(wake))
+        return self._watchers.setdefault(wake, lambda _event: self._call_on_event_loop(wake))
 
-    async def call(self, name: str, *arguments: Any, timeout_s: float | None = None, slow_timeout_s: float = 0.0, **named: Any) -> Any:
+    async def call_kazoo(
+        self, name: str, *arguments: Any, timeout_s: float | None = None, slow_timeout_s: float = 0.0, **named: Any
+    ) -> Any:
         """Call one of kazoo's *_async methods and return its result. Raises BridgeError.
 
         If the server does not respond within `timeout_s` (default: MAX_TIMEOUT_SHARE of the session timeout), switch to another server.
@@ -213,33 +215,33 @@ class Bridge:
             raise NotConnected("not connected to ZooKeeper")
         future: asyncio.Future[Any] = self._loop.create_future()
         try:
-            getattr(self.client.kazoo, f"{name}_async")(*arguments, **named).rawlink(partial(self._on_result, future))
+            getattr(self.client.kazoo, f"{name}_async")(*arguments, **named).rawlink(partial(self._forward_kazoo_result, future))
         except AttributeError as error:  # kazoo raises this if it has just closed its wake-up socket.
             raise NotConnected(str(error)) from None
-        return await self._wait(future, name, timeout_s, slow_timeout_s)
+        return await self._wait_for_response(future, name, timeout_s, slow_timeout_s)
 
-    def _on_result(self, future: asyncio.Future[Any], result: Any) -> None:
+    def _forward_kazoo_result(self, future: asyncio.Future[Any], result: Any) -> None:
         """Pass kazoo's result to the waiting future. Runs on kazoo's thread."""
         error = result.exception
-        self._to_loop(settle, future, None if error else result.value, error)
+        self._call_on_event_loop(complete_future, future, None if error else result.value, error)
 
-    async def _wait(self, future: asyncio.Future[Any], name: str, timeout_s: float | None, slow_timeout_s: float = 0.0) -> Any:
-        limit = MAX_TIMEOUT_SHARE * self.session_s if timeout_s is None else timeout_s
-        future.add_done_callback(_consume_error)
+    async def _wait_for_response(self, future: asyncio.Future[Any], name: str, timeout_s: float | None, slow_timeout_s: float = 0.0) -> Any:
+        limit = MAX_TIMEOUT_SHARE * self.session_timeout_s if timeout_s is None else timeout_s
+        future.add_done_callback(_mark_exception_retrieved)
         if slow_timeout_s > limit:
-            limit = await self._wait_and_probe(future, limit, slow_timeout_s)
+            limit = await self._wait_and_probe_server(future, limit, slow_timeout_s)
         else:
             await asyncio.wait([future], timeout=limit)
         if not future.done():
             future.cancel()
-            self.drop(f"no response to {name} within {limit:.2f} s")
+            self.drop_server_connection(f"no response to {name} within {limit:.2f} s")
             raise Unanswered(f"no response to {name} within {limit:.2f} s")
         error = future.exception()
         if error is not None:
-            raise translate(error)
+            raise translate_kazoo_error(error)
         return future.result()
 
-    async def _wait_and_probe(self, future: asyncio.Future[Any], timeout_s: float, slow_timeout_s: float) -> float:
+    async def _wait_and_probe_server(self, future: asyncio.Future[Any], timeout_s: float, slow_timeout_s: float) -> float:
         """Wait for a response, and for longer if the server responds to a probe. Return the timeout that applied."""
         probe_after_s = PROBE_AFTER_SHARE * timeout_s
         probe_timeout_s = timeout_s - probe_after_s
@@ -247,7 +249,7 @@ class Bridge:
         if future.done():
             return timeout_s
         # The probe is a separate task, so that it never delays the response.
-        probe = asyncio.create_task(self.client.is_serving(probe_timeout_s))
+        probe = asyncio.create_task(self.client.is_server_serving(probe_timeout_s))
         try:
             await asyncio.wait([future], timeout=probe_timeout_s)
             is_serving = probe.done() and probe.result()
@@ -258,25 +260,25 @@ class Bridge:
         await asyncio.wait([future], timeout=slow_timeout_s - timeout_s)
         return slow_timeout_s
 
-    async def exists(self, path: str) -> Stat | None:
+    async def stat_if_exists(self, path: str) -> Stat | None:
         """Return a node's stat, or None if the node does not exist."""
-        stat = await self.call("exists", path)
-        return None if stat is None else _stat(stat)
+        stat = await self.call_kazoo("exists", path)
+        return None if stat is None else _convert_kazoo_stat(stat)
 
-    async def get(self, path: str) -> tuple[bytes, Stat]:
+    async def get_data_and_stat(self, path: str) -> tuple[bytes, Stat]:
         """Return a node's data and stat. Raises NoNode."""
-        data, stat = await self.call("get", path)
-        return bytes(data or b""), _stat(stat)
+        data, stat = await self.call_kazoo("get", path)
+        return bytes(data or b""), _convert_kazoo_stat(stat)
 
-    async def read(self, paths: Sequence[str]) -> list[bytes | None]:
+    async def read_znodes(self, paths: Sequence[str]) -> list[bytes | None]:
         """Return the data of several nodes in the order of `paths`, with None for a missing node. Raises BridgeError."""
         found: list[bytes | None] = [None] * len(paths)
-        async for batch in self.read_batches(paths):
+        async for batch in self.read_znodes_in_batches(paths):
             for index, data in batch:
                 found[index] = data
         return found
 
-    async def read_batches(self, paths: Sequence[str], ahead: int = READ_AHEAD) -> AsyncGenerator[list[tuple[int, bytes]]]:
+    async def read_znodes_in_batches(self, paths: Sequence[str], ahead: int = READ_AHEAD) -> AsyncGenerator[list[tuple[int, bytes]]]:
         """Yield the existing nodes as batches of (index in `paths`, data), in no particular order. Raises BridgeError.
 
         A response should not exceed READ_BYTES, but ZooKeeper can neither limit a response's size nor list node sizes. This method
@@ -296,7 +298,7 @@ class Bridge:
                         chosen = int(draw() * len(unread))
                         unread[chosen], unread[-1] = unread[-1], unread[chosen]
                         indexes.append(unread.pop())
-                    requests.append((indexes, asyncio.create_task(self._read_once([paths[index] for index in indexes]))))
+                    requests.append((indexes, asyncio.create_task(self._read_znode_batch([paths[index] for index in indexes]))))
                 indexes, request = requests.popleft()
                 batch = [(index, data) for index, data in zip(indexes, await request, strict=True) if data is not None]
                 nodes += len(batch)
@@ -309,68 +311,76 @@ class Bridge:
                 request.cancel()
             await asyncio.gather(*(request for _, request in requests), return_exceptions=True)
 
-    async def _read_once(self, paths: Sequence[str]) -> list[bytes | None]:
+    async def _read_znode_batch(self, paths: Sequence[str]) -> list[bytes | None]:
         """Read nodes with one request if the server supports multiRead, otherwise with one request per node."""
         if not self.connected or self._closed:
             raise NotConnected("not connected to ZooKeeper")
         if self._reads_many:
             future: asyncio.Future[Any] = self._loop.create_future()
             try:
-                self.client.read_async(paths).rawlink(partial(self._on_result, future))
+                self.client.read_znodes_async(paths).rawlink(partial(self._forward_kazoo_result, future))
             except AttributeError as error:
                 raise NotConnected(str(error)) from None
             try:
-                found: list[bytes | None] = list(await self._wait(future, "multiRead", None))
+                found: list[bytes | None] = list(await self._wait_for_response(future, "multiRead", None))
             except Failed as error:  # ZooKeeper 3.5 and earlier respond with UnimplementedError.
                 log.info("event=no_multi_read why=%r", str(error))
                 self._reads_many = False
             else:  # multiRead returns None both for a missing node and for denied access. A separate read distinguishes the two.
-                return [await self.data(path) if raw is None else raw for path, raw in zip(paths, found, strict=True)]
-        return list(await asyncio.gather(*(self.data(path) for path in paths)))
+                return [await self.read_data_if_exists(path) if raw is None else raw for path, raw in zip(paths, found, strict=True)]
+        return list(await asyncio.gather(*(self.read_data_if_exists(path) for path in paths)))
 
-    async def data(self, path: str) -> bytes | None:
+    async def read_data_if_exists(self, path: str) -> bytes | None:
         """Return a node's data, or None if the node does not exist."""
         try:
-            return (await self.get(path))[0]
+            return (await self.get_data_and_stat(path))[0]
         except NoNode:
             return None
 
-    async def children(self, path: str, watch: Callable[[], None] | None = None) -> list[str]:
+    async def list_children(self, path: str, watch: Callable[[], None] | None = None) -> list[str]:
         """Return a node's child names, unsorted. `watch` is called once when the children or the connection change. Raises NoNode."""
-        return list(await self.call("get_children", path, watch=self.watcher(watch) if watch else None))
+        return list(await self.call_kazoo("get_children", path, watch=self.get_watch_callback(watch) if watch else None))
 
-    async def create(self, path: str, data: bytes = b"", *, ephemeral: bool = False, sequence: bool = False, open_acl: bool = False) -> str:
+    async def create_znode(
+        self, path: str, data: bytes = b"", *, ephemeral: bool = False, sequence: bool = False, open_acl: bool = False
+    ) -> str:
         """Create a node and return its path. Raises NoNode, NodeExists."""
         acl = list(OPEN_ACL_UNSAFE) if open_acl else self.client.acl
-        return str(await self.call("create", path, data, acl=acl, ephemeral=ephemeral, sequence=sequence))
+        return str(await self.call_kazoo("create", path, data, acl=acl, ephemeral=ephemeral, sequence=sequence))
 
-    async def set(self, path: str, data: bytes, version: int = -1, timeout_s: float | None = None, slow_timeout_s: float = 0.0) -> Stat:
-        """Replace a node's data. `call` describes the timeouts. Raises NoNode, BadVersion."""
-        return _stat(await self.call("set", path, data, version=version, timeout_s=timeout_s, slow_timeout_s=slow_timeout_s))
+    async def set_znode_data(
+        self, path: str, data: bytes, version: int = -1, timeout_s: float | None = None, slow_timeout_s: float = 0.0
+    ) -> Stat:
+        """Replace a node's data. `call_kazoo` describes the timeouts. Raises NoNode, BadVersion."""
+        return _convert_kazoo_stat(
+            await self.call_kazoo("set", path, data, version=version, timeout_s=timeout_s, slow_timeout_s=slow_timeout_s)
+        )
 
-    async def delete(self, path: str, version: int = -1, timeout_s: float | None = None) -> None:
+    async def delete_znode(self, path: str, version: int = -1, timeout_s: float | None = None) -> None:
         """Remove a node. Raises NoNode, BadVersion."""
-        await self.call("delete", path, version=version, timeout_s=timeout_s)
+        await self.call_kazoo("delete", path, version=version, timeout_s=timeout_s)
 
-    async def is_ours(self, path: str) -> bool:
+    async def has_client_acl(self, path: str) -> bool:
         """Return whether a node has this client's ACL. Raises NoNode."""
-        acls, _ = await self.call("get_acls", path)
+        acls, _ = await self.call_kazoo("get_acls", path)
         # Over TLS, the scheme "auth" also adds an entry for the certificate of the master that created the node.
-        return sorted(_grant(acl) for acl in acls if acl.id.scheme != "x509") == sorted(map(_grant, self.client.acl))
+        return sorted(_normalize_acl_entry(acl) for acl in acls if acl.id.scheme != "x509") == sorted(
+            map(_normalize_acl_entry, self.client.acl)
+        )
 
-    async def add_secret(self, secret: str) -> None:
+    async def add_auth_secret(self, secret: str) -> None:
         """Also authenticate this session with another secret."""
-        await self.call("add_auth", "digest", f"{USER}:{secret}")
+        await self.call_kazoo("add_auth", "digest", f"{USER}:{secret}")
 
-    async def make_ours(self, path: str) -> None:
+    async def apply_client_acl(self, path: str) -> None:
         """Set this client's ACL on a node. Raises NoNode."""
-        await self.call("set_acls", path, self.client.acl)
+        await self.call_kazoo("set_acls", path, self.client.acl)
 
-    async def sync(self, path: str) -> None:
+    async def sync_with_zookeeper_leader(self, path: str) -> None:
         """Wait until the connected server has caught up with the ZooKeeper leader."""
-        await self.call("sync", path)
+        await self.call_kazoo("sync", path)
 
-    async def transaction(self, ops: Sequence[Op], timeout_s: float | None = None) -> None:
+    async def commit_transaction(self, ops: Sequence[Op], timeout_s: float | None = None) -> None:
         """Apply all operations atomically. Raises OpError, NotConnected, Unanswered."""
         if not self.connected or self._closed:
             raise NotConnected("not connected to ZooKeeper")
@@ -387,10 +397,10 @@ class Bridge:
                     request.delete(op.path, version=op.version)
         future: asyncio.Future[Any] = self._loop.create_future()
         try:
-            request.commit_async().rawlink(partial(self._on_result, future))
+            request.commit_async().rawlink(partial(self._forward_kazoo_result, future))
         except AttributeError as error:
             raise NotConnected(str(error)) from None
-        results = await self._wait(future, "transaction", timeout_s)
+        results = await self._wait_for_response(future, "transaction", timeout_s)
         failures = [(index, result) for index, result in enumerate(results) if isinstance(result, Exception)]
         if not failures:
             self._pad_commit_log(ops)
@@ -398,8 +408,8 @@ class Bridge:
         # Find the operation that failed. Earlier operations report RolledBackError, and later ones report RuntimeInconsistency.
         for index, result in failures:
             if not isinstance(result, exceptions.RolledBackError | exceptions.RuntimeInconsistency):
-                raise OpError(index, translate(result))
-        raise OpError(failures[0][0], translate(failures[0][1]))
+                raise OpError(index, translate_kazoo_error(result))
+        raise OpError(failures[0][0], translate_kazoo_error(failures[0][1]))
 
     def _pad_commit_log(self, ops: Sequence[Op]) -> None:
         """Send empty transactions after a large transaction, to reduce the heap usage of the ZooKeeper servers.
@@ -419,19 +429,19 @@ class Bridge:
         self.connected = False
         done = asyncio.Event()
 
-        def stop() -> None:
+        def stop_kazoo_client() -> None:
             with contextlib.suppress(Exception):
                 self.client.stop()
-            self._to_loop(done.set)
+            self._call_on_event_loop(done.set)
 
-        threading.Thread(target=stop, name="sparkd-kazoo-stop", daemon=True).start()
+        threading.Thread(target=stop_kazoo_client, name="sparkd-kazoo-stop", daemon=True).start()
         if await wait_until_set(done, timeout_s):
             return True
-        self.client.connection.drop()
+        self.client.connection.drop_server_connection()
         return False
 
 
-def _grant(acl: Any) -> tuple[int, str, str]:
+def _normalize_acl_entry(acl: Any) -> tuple[int, str, str]:
     """Return the permissions, scheme and user of an ACL entry in the form that the server stores.
 
     The password digest is omitted, because only the server knows the digest algorithm. Comparing digests is also unnecessary: a client with
@@ -440,11 +450,11 @@ def _grant(acl: Any) -> tuple[int, str, str]:
     return acl.perms, "digest" if acl.id.scheme == "auth" else acl.id.scheme, acl.id.id.partition(":")[0]
 
 
-def _consume_error(future: asyncio.Future[Any]) -> None:
+def _mark_exception_retrieved(future: asyncio.Future[Any]) -> None:
     """Mark a future's exception as retrieved. If the caller was cancelled, asyncio would log "exception was never retrieved"."""
     if not future.cancelled():
         future.exception()
 
 
-def _stat(stat: Any) -> Stat:
+def _convert_kazoo_stat(stat: Any) -> Stat:
     return Stat(int(stat.czxid), int(stat.version), int(stat.ephemeralOwner), int(stat.numChildren))

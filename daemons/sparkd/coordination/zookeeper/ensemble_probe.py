@@ -29,10 +29,10 @@ SESSION_S = 4.0
 RESPONSE_TIMEOUT_S = 3.0
 
 
-def _query_all(hosts: str, secret: str, tls: ssl.SSLContext | None, query: Callable[[minimal_client.Session], T]) -> list[T | str]:
+def _query_all_servers(hosts: str, secret: str, tls: ssl.SSLContext | None, query: Callable[[minimal_client.Session], T]) -> list[T | str]:
     """Run a query on every server in parallel. Return each server's result, or an error message."""
 
-    def probe(address: tuple[str, int]) -> T | str:
+    def query_server(address: tuple[str, int]) -> T | str:
         host, port = address
         try:
             session = minimal_client.Session(host, port, SESSION_S, secret, USER, time.monotonic() + RESPONSE_TIMEOUT_S, tls)
@@ -45,12 +45,12 @@ def _query_all(hosts: str, secret: str, tls: ssl.SSLContext | None, query: Calla
         except minimal_client.Lost as error:
             return f"{host}:{port}: {error}"
 
-    servers = minimal_client.servers(hosts)
+    servers = minimal_client.shuffled_server_addresses(hosts)
     with ThreadPoolExecutor(len(servers)) as pool:
-        return list(pool.map(probe, servers))
+        return list(pool.map(query_server, servers))
 
 
-def _no_majority(responses: Sequence[object]) -> str:
+def _describe_missing_majority(responses: Sequence[object]) -> str:
     """Return a message that lists the failed servers if no majority responded, otherwise an empty string."""
     failures = [one for one in responses if isinstance(one, str)]
     return (
@@ -60,34 +60,34 @@ def _no_majority(responses: Sequence[object]) -> str:
     )
 
 
-def newest(hosts: str, secret: str, tls: ssl.SSLContext | None = None) -> list[int | str]:
+def query_latest_zxids(hosts: str, secret: str, tls: ssl.SSLContext | None = None) -> list[int | str]:
     """Return the latest zxid as reported by each server, or an error message for a server that did not respond."""
-    return _query_all(hosts, secret, tls, minimal_client.Session.newest)
+    return _query_all_servers(hosts, secret, tls, minimal_client.Session.query_latest_zxid)
 
 
-def lost(seen: int, responses: Sequence[int | str]) -> tuple[bool, str]:
-    """Return (lost, reason), where `lost` is True if the ensemble has lost data.
+def detect_data_loss(seen: int, responses: Sequence[int | str]) -> tuple[bool, str]:
+    """Return (lost, reason), where `detect_data_loss` is True if the ensemble has lost data.
 
     `seen` is the highest transaction id (zxid) that this client has seen. Data was lost if every responding server reports a lower zxid.
-    If no majority responded, `lost` is False and `reason` lists the servers that failed.
+    If no majority responded, `detect_data_loss` is False and `reason` lists the servers that failed.
     """
     answers = [one for one in responses if isinstance(one, int)]
     if not answers or max(answers) >= seen:
         return False, ""
-    reason = _no_majority(responses)
+    reason = _describe_missing_majority(responses)
     return not reason, reason
 
 
-def divided(hosts: str, path: str, secret: str, tls: ssl.SSLContext | None = None) -> str:
+def check_single_ensemble(hosts: str, path: str, secret: str, tls: ssl.SSLContext | None = None) -> str:
     """Verify that the configured servers form one ensemble. Return "" if they do, otherwise the reason.
 
     A majority of the servers must respond, and all responses must agree on when the znode `path` was created.
     """
-    return check_agreement(_query_all(hosts, secret, tls, lambda session: session.made(path)))
+    return check_servers_agree(_query_all_servers(hosts, secret, tls, lambda session: session.read_creation_zxid_and_time(path)))
 
 
-def check_agreement(responses: Sequence[tuple[int, int] | str | None]) -> str:
+def check_servers_agree(responses: Sequence[tuple[int, int] | str | None]) -> str:
     """Return "" if a majority responded and the responses agree, otherwise the reason. None means that a server lacks the node."""
     if len({one for one in responses if isinstance(one, tuple)}) > 1:
         return "the configured servers do not belong to one ensemble: they hold different data"
-    return _no_majority(responses)
+    return _describe_missing_majority(responses)

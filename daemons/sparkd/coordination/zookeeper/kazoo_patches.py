@@ -201,7 +201,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc]
             raise SessionExpiredError
         return super()._read_response(header, buffer, offset)
 
-    def avoid(self, host: str) -> bool:
+    def avoid_server_on_host(self, host: str) -> bool:
         """Move the connection away from the server on `host` ("" for none). Return whether the connection was dropped.
 
         Call this method repeatedly, because kazoo may reconnect to the avoided server. That server may be the only one available, so the
@@ -214,9 +214,9 @@ class _Connection(ConnectionHandler):  # type: ignore[misc]
         if not (others and there) or time.monotonic() < self.left_at + FORGET_S:
             return False
         self.left_at = time.monotonic()
-        return self.drop()
+        return self.drop_server_connection()
 
-    def drop(self) -> bool:
+    def drop_server_connection(self) -> bool:
         """Shut down the socket, so that kazoo continues the session on the next server. Thread-safe. Return False if not connected."""
         current = self._socket
         if current is None:
@@ -229,7 +229,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc]
         return True
 
 
-def connection_retry(*, uses_tls: bool) -> KazooRetry:
+def connection_retry_policy(*, uses_tls: bool) -> KazooRetry:
     """Return the pauses between the rounds of connection attempts.
 
     A server without a quorum completes each TLS handshake before it rejects the client. Five rounds per second from each of three masters
@@ -256,7 +256,7 @@ class Client:
             handler=handler,
             auth_data=[("digest", f"{USER}:{secret}")] if secret else None,
             default_acl=self.acl,
-            connection_retry=connection_retry(uses_tls=tls is not None),
+            connection_retry=connection_retry_policy(uses_tls=tls is not None),
             command_retry=KazooRetry(max_tries=1),
             logger=_log,
         )
@@ -264,7 +264,7 @@ class Client:
         self.kazoo._connection = self.connection
 
     @property
-    def session_s(self) -> float:
+    def session_timeout_s(self) -> float:
         """The session timeout in seconds: the requested value until connected, then the negotiated value."""
         return self.connection.session_s
 
@@ -274,7 +274,7 @@ class Client:
         return int(self.kazoo._session_id or 0)
 
     @property
-    def server(self) -> str:
+    def current_server_address(self) -> str:
         """The host:port of the current or most recent server."""
         peer = self.connection.peer
         return f"{peer[0]}:{peer[1]}" if peer else ""
@@ -284,7 +284,7 @@ class Client:
         """A server and the TLS error that prevents a connection to it, or "" if there is no such error."""
         return next((f"{server}: {why}" for server, why in self.connection.tls_errors.copy().items()), "")
 
-    async def is_serving(self, timeout_s: float) -> bool:
+    async def is_server_serving(self, timeout_s: float) -> bool:
         """Probe the current server on a new connection. Return False if the server is dead or frozen, or reports that it has no quorum."""
         if self.connection.peer is None:
             return False
@@ -292,13 +292,13 @@ class Client:
         tls = self.connection.threads.tls
         # TLS needs the name, to validate the server's certificate.
         host = self.connection.peer_name if tls else address
-        return await srvr.mode(host, port, timeout_s, tls) not in ("down", "looking")
+        return await srvr.query_server_mode(host, port, timeout_s, tls) not in ("down", "looking")
 
     def start(self) -> Any:
         """Start connecting in the background. Return an event that is set while the client is connected."""
         return self.kazoo.start_async()
 
-    def read_async(self, paths: Sequence[str]) -> Any:
+    def read_znodes_async(self, paths: Sequence[str]) -> Any:
         """Send one request for the data of several nodes, and return kazoo's async result."""
         result = self.kazoo.handler.async_result()
         self.kazoo._call(MultiRead(paths), result)

@@ -42,13 +42,21 @@ class LatchRecord:
         self.tls = tls
 
     @classmethod
-    def of_this_process(cls, session: int, latch: str, zookeeper: str, tls: TlsPaths | None = None) -> LatchRecord:
+    def create_for_current_process(cls, session: int, latch: str, zookeeper: str, tls: TlsPaths | None = None) -> LatchRecord:
         """Create a record for the current process."""
         pid = os.getpid()
-        return cls(session=session, latch=latch, zookeeper=zookeeper, pid=pid, start=start_of(pid) or 0, boot=boot_id(), tls=tls)
+        return cls(
+            session=session,
+            latch=latch,
+            zookeeper=zookeeper,
+            pid=pid,
+            start=read_process_start_ticks(pid) or 0,
+            boot=read_boot_id(),
+            tls=tls,
+        )
 
 
-def dump(record: LatchRecord) -> bytes:
+def serialize_record(record: LatchRecord) -> bytes:
     """Serialize a latch record. The session id is hexadecimal, as in the output of ZooKeeper's tools."""
     fields: dict[str, object] = {
         "session": hex(record.session),
@@ -69,7 +77,7 @@ def parse(raw: bytes) -> LatchRecord:
         value = json.loads(raw)
         session = int(value["session"], 16)
         latch, zookeeper, boot, pid, start = (value[name] for name in ("latch", "zookeeper", "boot", "pid", "start"))
-        tls = _tls_paths(value["tls"]) if "tls" in value else None
+        tls = _parse_tls_paths(value["tls"]) if "tls" in value else None
     except (ValueError, TypeError, KeyError, RecursionError):
         raise BadRecord("not a latch record") from None
     if not all(isinstance(text, str) and text for text in (latch, zookeeper, boot)):
@@ -81,7 +89,7 @@ def parse(raw: bytes) -> LatchRecord:
     return LatchRecord(session=session, latch=latch, zookeeper=zookeeper, pid=pid, start=start, boot=boot, tls=tls)
 
 
-def _tls_paths(value: object) -> TlsPaths:
+def _parse_tls_paths(value: object) -> TlsPaths:
     """Parse the field tls. Raises TypeError."""
     if not isinstance(value, dict):
         raise TypeError("tls is not an object")
@@ -99,15 +107,15 @@ def save(path: Path, record: LatchRecord) -> None:
     """Write the record atomically, with mode 0640. There is no fsync, because the record is useless after a reboot. Raises OSError."""
     from .. import files  # The fence only reads records, and must not import asyncio.
 
-    files.replace(path, dump(record), durable=False)
+    files.replace_atomically(path, serialize_record(record), durable=False)
 
 
-def boot_id() -> str:
+def read_boot_id() -> str:
     """Return the id of this boot. Raises OSError."""
     return Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
 
 
-def start_of(pid: int) -> int | None:
+def read_process_start_ticks(pid: int) -> int | None:
     """Return a process's start time in clock ticks since boot, or None if the process does not exist or is a zombie."""
     try:
         text = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")

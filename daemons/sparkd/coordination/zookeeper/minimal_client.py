@@ -54,102 +54,106 @@ class Session:
         self._xid = 0
         self._zxid = 0  # The zxid in the last response.
         try:
-            self._socket = socket.create_connection((host, port), timeout=self._left())
+            self._socket = socket.create_connection((host, port), timeout=self._remaining_timeout_s())
         except OSError as error:
             raise Lost(f"{host}:{port}: {error}") from error
         try:
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if tls is not None:
                 self._start_tls(tls, host, port)
-            self._send(_CONNECT.pack(0, 0, int(session_s * 1000), 0, 16, bytes(16), False))
-            answer = self._receive()
+            self._send_frame(_CONNECT.pack(0, 0, int(session_s * 1000), 0, 16, bytes(16), False))
+            answer = self._receive_frame()
             #: The session timeout in seconds that the server granted.
             self.session_s: float = struct.unpack_from(">i", answer, 4)[0] / 1000 if len(answer) >= 16 else 0.0
             if self.session_s <= 0:
                 raise Lost(f"{host}:{port} rejected the session")
             if secret:
-                self._send(_HEAD.pack(_AUTH_XID, _AUTH) + _LENGTH.pack(0) + _text("digest") + _text(f"{user}:{secret}"))
+                self._send_frame(
+                    _HEAD.pack(_AUTH_XID, _AUTH) + _LENGTH.pack(0) + _encode_string("digest") + _encode_string(f"{user}:{secret}")
+                )
         except Lost:
             self._socket.close()
             raise
 
     def _start_tls(self, tls: ssl.SSLContext, host: str, port: int) -> None:
         try:
-            self._socket.settimeout(self._left())
+            self._socket.settimeout(self._remaining_timeout_s())
             self._socket = tls.wrap_socket(self._socket, server_hostname=host)
         except OSError as error:
             raise Lost(f"{host}:{port}: TLS failed: {error}") from error
 
     def ping(self) -> None:
         """Keep the session alive. Raises Lost, Denied."""
-        self._exchange(_PING_XID, _PING, b"")
+        self._send_and_await_reply(_PING_XID, _PING, b"")
 
-    def until(self, moment: float) -> None:
+    def set_deadline(self, moment: float) -> None:
         """Set the deadline for subsequent calls."""
         self._until = moment
 
-    def owner(self, path: str) -> int | None:
+    def read_owner_session_id(self, path: str) -> int | None:
         """Return the id of the session that owns a node, 0 if the node is not ephemeral, or None if it does not exist."""
-        stat = self._stat(path)
+        stat = self._stat_znode(path)
         return stat[-1] if stat else None
 
-    def made(self, path: str) -> tuple[int, int] | None:
+    def read_creation_zxid_and_time(self, path: str) -> tuple[int, int] | None:
         """Return the zxid and Unix time in ms at which a node was created, or None if the node does not exist.
 
         Two ensembles can each have a node at the same path. The creation zxid and time distinguish the two nodes.
         """
-        stat = self._stat(path)
+        stat = self._stat_znode(path)
         return (stat[0], stat[2]) if stat else None
 
-    def _stat(self, path: str) -> tuple[int, ...]:
+    def _stat_znode(self, path: str) -> tuple[int, ...]:
         """Return a node's Stat fields up to ephemeralOwner, or () if the node does not exist."""
-        error, answer = self._call(_EXISTS, _text(path) + b"\0")
+        error, answer = self._call_with_next_xid(_EXISTS, _encode_string(path) + b"\0")
         if error == _NO_NODE:
             return ()
-        self._check(error)
+        self._raise_for_error_code(error)
         if len(answer) < _OWNER.size:
             raise Lost("the response is too short")
         return _OWNER.unpack_from(answer)
 
-    def newest(self) -> int:
+    def query_latest_zxid(self) -> int:
         """Return the ensemble's latest transaction id (zxid), by running an empty transaction.
 
         A read is not sufficient. With localSessionsEnabled, a read returns the zxid of the connected server, which may lag behind.
         """
-        self._call(_TRANSACTION, _MULTI.pack(_CHECK, False, -1) + _text("/") + _LENGTH.pack(-1) + _MULTI.pack(-1, True, -1))
+        self._call_with_next_xid(
+            _TRANSACTION, _MULTI.pack(_CHECK, False, -1) + _encode_string("/") + _LENGTH.pack(-1) + _MULTI.pack(-1, True, -1)
+        )
         return self._zxid
 
-    def delete(self, path: str) -> bool:
+    def delete_znode(self, path: str) -> bool:
         """Delete a node. Return False if it does not exist. Raises Denied."""
-        error, _ = self._call(_DELETE, _text(path) + _LENGTH.pack(-1))
+        error, _ = self._call_with_next_xid(_DELETE, _encode_string(path) + _LENGTH.pack(-1))
         if error == _NO_NODE:
             return False
-        self._check(error)
+        self._raise_for_error_code(error)
         return True
 
     def close(self) -> None:
         """Close the session without waiting for the response. Never raises an exception."""
         try:
-            self._send(_HEAD.pack(self._xid + 1, _CLOSE))
+            self._send_frame(_HEAD.pack(self._xid + 1, _CLOSE))
         except Lost:
             pass
         finally:
             self._socket.close()
 
-    def _check(self, error: int) -> None:
+    def _raise_for_error_code(self, error: int) -> None:
         if error in _DENIED:
             raise Denied
         if error != _OK:
             raise Lost(f"ZooKeeper returned error code {error}")
 
-    def _call(self, operation: int, body: bytes) -> tuple[int, bytes]:
+    def _call_with_next_xid(self, operation: int, body: bytes) -> tuple[int, bytes]:
         self._xid += 1
-        return self._exchange(self._xid, operation, body)
+        return self._send_and_await_reply(self._xid, operation, body)
 
-    def _exchange(self, request_xid: int, operation: int, body: bytes) -> tuple[int, bytes]:
-        self._send(_HEAD.pack(request_xid, operation) + body)
+    def _send_and_await_reply(self, request_xid: int, operation: int, body: bytes) -> tuple[int, bytes]:
+        self._send_frame(_HEAD.pack(request_xid, operation) + body)
         while True:
-            answer = self._receive()
+            answer = self._receive_frame()
             if len(answer) < _REPLY.size:
                 raise Lost("the response is too short")
             xid, zxid, error = _REPLY.unpack_from(answer)
@@ -159,30 +163,30 @@ class Session:
                 self._zxid = zxid
                 return error, answer[_REPLY.size :]
 
-    def _left(self) -> float:
+    def _remaining_timeout_s(self) -> float:
         left = self._until - time.monotonic()
         if left <= 0:
             raise Lost("timed out waiting for a response")
         return left
 
-    def _send(self, body: bytes) -> None:
+    def _send_frame(self, body: bytes) -> None:
         try:
-            self._socket.settimeout(self._left())
+            self._socket.settimeout(self._remaining_timeout_s())
             self._socket.sendall(_LENGTH.pack(len(body)) + body)
         except OSError as error:
             raise Lost(str(error)) from error
 
-    def _receive(self) -> bytes:
-        (length,) = _LENGTH.unpack(self._exactly(_LENGTH.size))
+    def _receive_frame(self) -> bytes:
+        (length,) = _LENGTH.unpack(self._receive_exact_bytes(_LENGTH.size))
         if not 0 <= length <= _ANSWER_LIMIT:
             raise Lost(f"invalid response length: {length} bytes")
-        return self._exactly(length)
+        return self._receive_exact_bytes(length)
 
-    def _exactly(self, count: int) -> bytes:
+    def _receive_exact_bytes(self, count: int) -> bytes:
         got = b""
         while len(got) < count:
             try:
-                self._socket.settimeout(self._left())
+                self._socket.settimeout(self._remaining_timeout_s())
                 more = self._socket.recv(count - len(got))
             except OSError as error:
                 raise Lost(str(error)) from error
@@ -192,13 +196,13 @@ class Session:
         return got
 
 
-def servers(hosts: str) -> list[tuple[str, int]]:
+def shuffled_server_addresses(hosts: str) -> list[tuple[str, int]]:
     """Parse a connect string that has no chroot, and return its servers in random order. Raises ValueError."""
-    found = connect_string.addresses(hosts)
+    found = connect_string.parse_server_addresses(hosts)
     random.shuffle(found)
     return found
 
 
-def _text(value: str) -> bytes:
+def _encode_string(value: str) -> bytes:
     raw = value.encode()
     return _LENGTH.pack(len(raw)) + raw

@@ -54,7 +54,7 @@ class ShortLease:
         """Return whether the leader publishes the full lease because of a late renewal."""
         return now < self._backoff_until
 
-    def next_renewal(self, now: float) -> Renewal:
+    def plan_next_renewal(self, now: float) -> Renewal:
         """Return the renewal to send now, and record its expiry time."""
         if now - self._last_confirmed > LATE_SHARE * self.short_s:
             self._backoff_until = now + BACKOFF_S
@@ -65,11 +65,11 @@ class ShortLease:
         self._published_until = now + renewal.lease_s
         return renewal
 
-    def confirmed(self, sent: float, latch_version: int) -> None:
+    def record_confirmed_renewal(self, sent: float, latch_version: int) -> None:
         """Record that the renewal that was sent at time `sent` gave the latch this version."""
         self._last_confirmed = max(self._last_confirmed, sent)
         self._latch_version = latch_version
 
-    def unanswered(self) -> None:
+    def record_unanswered_renewal(self) -> None:
         """Record that a renewal's outcome is unknown, and therefore also the latch's version."""
         self._latch_version = None

@@ -10,15 +10,15 @@ from ...settings import RecoverySettings
 from ..api import Misconfigured, StoreUnavailable
 from . import layout
 from .client import Bridge, BridgeError, Denied
-from .tls import zookeeper_context
+from .tls import load_zookeeper_tls_context
 
 T = TypeVar("T")
 
 
 async def run_in_session(settings: RecoverySettings, timeout_s: float, work: Callable[[Bridge, layout.StoreLocation], Awaitable[T]]) -> T:
     """Connect within `timeout_s`, return the result of `work`, and disconnect. Raises StoreUnavailable, Misconfigured."""
-    place = layout.place(settings.zookeeper_url, settings.zookeeper_dir)
-    connected, tls = asyncio.Event(), zookeeper_context(settings)
+    place = layout.parse_store_location(settings.zookeeper_url, settings.zookeeper_dir)
+    connected, tls = asyncio.Event(), load_zookeeper_tls_context(settings)
     bridge = Bridge(
         place.hosts,
         settings.session_timeout_s,

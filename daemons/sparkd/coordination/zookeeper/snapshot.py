@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 
-from ...core.schedule_records import kind_of
+from ...core.schedule_records import effective_record_kind
 from .. import records
 from ..batch import Put
 from ..epoch import ClusterIdRecord
@@ -46,20 +46,20 @@ class Snapshot:
     from_file: bool = False
 
     @property
-    def rank(self) -> Rank:
+    def recency_rank(self) -> Rank:
         """A sort key for snapshots of the same cluster. The newest snapshot has the highest rank."""
         return self.number, self.version
 
     @property
-    def used(self) -> bool:
+    def has_workload_records(self) -> bool:
         """Whether the snapshot contains any record other than bookkeeping, such as a worker, driver or schedule."""
-        return any(kind != BOOKKEEPING for kind in kinds_of(self.raws))
+        return any(kind != BOOKKEEPING for kind in record_kinds(self.raws))
 
-    def stored(self, puts: Iterable[Put], version: int) -> None:
+    def apply_committed_writes(self, puts: Iterable[Put], version: int) -> None:
         """Update the snapshot with a transaction that this master has committed to ZooKeeper."""
         self.version = version
         for put in puts:
-            key = (put.key[0], records.node_name(put.key[1]))
+            key = (put.key[0], records.record_id_to_node_name(put.key[1]))
             if put.raw is None:
                 self.raws.pop(key, None)
             else:
@@ -72,17 +72,17 @@ class SnapshotVersion:
 
     cluster_id: str
     rank: Rank
-    used: bool = True
+    has_workload_records: bool = True
     led: bool = False
 
 
-def kinds_of(keys: Iterable[RecordKey]) -> Iterator[str]:
+def record_kinds(keys: Iterable[RecordKey]) -> Iterator[str]:
     """Yield the kind of each record. A schedule has a kind of its own here, because it is not bookkeeping."""
-    return (kind_of(kind, name) for kind, name in keys)
+    return (effective_record_kind(kind, name) for kind, name in keys)
 
 
-def is_empty(mark: ClusterIdRecord, kinds: Iterable[str]) -> bool:
-    """Return whether a store's cluster is empty and may be replaced. `kinds` is the result of `kinds_of` for its records.
+def is_cluster_empty(mark: ClusterIdRecord, kinds: Iterable[str]) -> bool:
+    """Return whether a store's cluster is empty and may be replaced. `kinds` is the result of `record_kinds` for its records.
 
     A cluster that was restored from a backup or snapshot never counts as empty, even if it has no records. Such a cluster is recognized by
     `mark.floor`, the minimum epoch number, which a restore sets to a nonzero value.
@@ -90,12 +90,12 @@ def is_empty(mark: ClusterIdRecord, kinds: Iterable[str]) -> bool:
     return mark.floor == 0 and all(kind == BOOKKEEPING for kind in kinds)
 
 
-def has_other_cluster(known: Snapshot | SnapshotVersion | None, cluster_id: str) -> bool:
+def is_snapshot_of_other_cluster(known: Snapshot | SnapshotVersion | None, cluster_id: str) -> bool:
     """Return whether `known` is a non-empty snapshot of a cluster other than `cluster_id`."""
-    return known is not None and known.cluster_id != cluster_id and known.used
+    return known is not None and known.cluster_id != cluster_id and known.has_workload_records
 
 
-def behind(snapshot: Snapshot | None, mark: ClusterIdRecord | None, rank: Rank) -> bool:
+def is_store_behind_snapshot(snapshot: Snapshot | None, mark: ClusterIdRecord | None, rank: Rank) -> bool:
     """Return whether the store has lost data that is in the snapshot. `mark` and `rank` describe the store.
 
     The result is False if the store belongs to another cluster, or if the cluster has already been restored. A restore is recognized by
@@ -103,10 +103,10 @@ def behind(snapshot: Snapshot | None, mark: ClusterIdRecord | None, rank: Rank) 
     """
     if snapshot is None or mark is None:
         return snapshot is not None
-    return mark.cluster_id == snapshot.cluster_id and mark.floor < snapshot.number and rank < snapshot.rank
+    return mark.cluster_id == snapshot.cluster_id and mark.floor < snapshot.number and rank < snapshot.recency_rank
 
 
-def restored_since(snapshot: Snapshot, mark: ClusterIdRecord) -> bool:
+def was_restored_after_snapshot(snapshot: Snapshot, mark: ClusterIdRecord) -> bool:
     """Return whether the snapshot's cluster was restored after the snapshot was taken, possibly from an older snapshot."""
     return mark.cluster_id == snapshot.cluster_id and mark.floor > snapshot.number
 
@@ -120,7 +120,7 @@ class BootstrapStep(Enum):
     YIELD = "another master has a newer snapshot"
 
 
-def bootstrap_step(mine: Snapshot | None, others: Sequence[SnapshotVersion], missing: bool, may_wait: bool) -> BootstrapStep:
+def choose_bootstrap_step(mine: Snapshot | None, others: Sequence[SnapshotVersion], missing: bool, may_wait: bool) -> BootstrapStep:
     """Decide the next step.
 
     others: the other masters' snapshot versions. missing: a master that may have a newer snapshot has not rejoined the election yet.
@@ -131,14 +131,14 @@ def bootstrap_step(mine: Snapshot | None, others: Sequence[SnapshotVersion], mis
         return BootstrapStep.WAIT if missing and may_wait else BootstrapStep.FOUND
     # Let a master with a newer snapshot do the restore. If the versions are equal, prefer the former leader's snapshot (`led`). A standby's
     # snapshot may lack the last commits, and restoring it would therefore mark all queued drivers as UNKNOWN.
-    if any(other.cluster_id == mine.cluster_id and (other.rank, other.led) > (mine.rank, mine.led) for other in others):
+    if any(other.cluster_id == mine.cluster_id and (other.rank, other.led) > (mine.recency_rank, mine.led) for other in others):
         return BootstrapStep.YIELD
-    if not mine.used and any(has_other_cluster(other, mine.cluster_id) for other in others):
+    if not mine.has_workload_records and any(is_snapshot_of_other_cluster(other, mine.cluster_id) for other in others):
         return BootstrapStep.YIELD
     return BootstrapStep.WAIT if missing and may_wait else BootstrapStep.RESTORE
 
 
-def difference(
+def diff_records(
     existing: Mapping[str, Sequence[str]], wanted: Mapping[RecordKey, bytes]
 ) -> tuple[list[RecordKey], list[RecordKey], list[RecordKey]]:
     """Return the records to create, overwrite and delete so that the store matches `wanted`. `existing` lists the stored names by kind."""

@@ -41,10 +41,10 @@ class StoreRecord:
     forgotten: frozenset[str] = frozenset()
 
 
-def read_record(directory: Path) -> StoreRecord:
+def read_store_json(directory: Path) -> StoreRecord:
     """Return the content of store.json, or an empty record if the file is missing or invalid."""
     try:
-        content = json.loads(files.read(directory / RECORD_FILE, LIMIT) or b"")
+        content = json.loads(files.read_with_limit(directory / RECORD_FILE, LIMIT) or b"")
         return StoreRecord(
             place=str(content["place"]),
             cluster_id=str(content["cluster_id"]),
@@ -55,17 +55,19 @@ def read_record(directory: Path) -> StoreRecord:
         return StoreRecord()
 
 
-def _write_record(directory: Path, record: StoreRecord, *, durable: bool) -> None:
+def _write_store_json(directory: Path, record: StoreRecord, *, durable: bool) -> None:
     content = {"place": record.place, "cluster_id": record.cluster_id, "masters": sorted(record.masters)}
     if record.forgotten:
         content["forgotten"] = sorted(record.forgotten)
-    files.replace(directory / RECORD_FILE, json.dumps(content).encode() + b"\n", durable=durable)
+    files.replace_atomically(directory / RECORD_FILE, json.dumps(content).encode() + b"\n", durable=durable)
 
 
 def forget_masters(directory: Path, urls: Collection[str]) -> None:
     """Remove masters from store.json. The master that owns the directory may be running. Raises OSError."""
-    record = read_record(directory)
-    _write_record(directory, replace(record, masters=record.masters.difference(urls), forgotten=record.forgotten.union(urls)), durable=True)
+    record = read_store_json(directory)
+    _write_store_json(
+        directory, replace(record, masters=record.masters.difference(urls), forgotten=record.forgotten.union(urls)), durable=True
+    )
 
 
 def is_same_store(place: str, other: str) -> bool:
@@ -83,7 +85,7 @@ class SnapshotFiles:
         self._place = place
         self._directory = directory
         self._copy = directory / "store-copy.json"
-        record = read_record(directory)
+        record = read_store_json(directory)
         self._last = record.cluster_id
         self._recorded_place = record.place
         if not is_same_store(record.place, place):
@@ -91,31 +93,31 @@ class SnapshotFiles:
         self.cluster_id = record.cluster_id  #: The last cluster seen in this store, or "".
         self.masters = record.masters  #: URLs of all other masters seen in this store's election.
 
-    def _write_mark(self, cluster_id: str) -> None:
-        _write_record(self._directory, StoreRecord(self._place, cluster_id, self.masters), durable=False)
+    def _save_cluster_id_and_masters(self, cluster_id: str) -> None:
+        _write_store_json(self._directory, StoreRecord(self._place, cluster_id, self.masters), durable=False)
         self._recorded_place = self._place
 
-    def observe(self, urls: Iterable[str]) -> None:
+    def record_seen_masters(self, urls: Iterable[str]) -> None:
         """Add these masters to the list of masters seen in the election.
 
         Only `forget_masters` shortens the list. An absent master could still become leader later, and would then have the newest snapshot.
         """
         previous = self.masters
-        forgotten = read_record(self._directory).forgotten
+        forgotten = read_store_json(self._directory).forgotten
         self.masters = (previous - forgotten).union(urls)
         if self.cluster_id and (forgotten or self.masters != previous):
             with contextlib.suppress(OSError):
-                self._write_mark(self.cluster_id)
+                self._save_cluster_id_and_masters(self.cluster_id)
 
-    def reset(self) -> None:
+    def archive_and_forget_cluster(self) -> None:
         """Archive the saved snapshot and delete store.json. The master must be stopped. Raises OSError."""
-        self._archive()
+        self._archive_snapshot()
         (self._directory / RECORD_FILE).unlink(missing_ok=True)
 
-    def load(self) -> Snapshot | None:
+    def load_snapshot(self) -> Snapshot | None:
         """Return the snapshot that this master saved when it last stopped, or None."""
         try:
-            raw = files.read(self._copy, backup.LIMIT)
+            raw = files.read_with_limit(self._copy, backup.LIMIT)
             found = backup.decode(raw) if raw and self.cluster_id else None
         except (OSError, backup.BadBackup) as error:
             log.warning("event=copy_unreadable path=%s why=%r", self._copy, str(error))
@@ -126,7 +128,7 @@ class SnapshotFiles:
             found.cluster_id, found.number, found.version, led=False, seen_ms=found.made_ms, raws=dict(found.raws), from_file=True
         )
 
-    def seen(self, cluster_id: str) -> None:
+    def record_current_cluster(self, cluster_id: str) -> None:
         """Record that the store holds this cluster, and delete or archive the saved snapshot."""
         if cluster_id == self.cluster_id and self._recorded_place == self._place and not self._copy.exists():
             return
@@ -135,30 +137,30 @@ class SnapshotFiles:
                 if cluster_id != self._last:
                     # The saved snapshot belongs to the previous cluster. Archive it before store.json is overwritten, because only
                     # store.json records that the cluster id has changed.
-                    self._archive()
-                self.masters -= read_record(self._directory).forgotten
-                self._write_mark(cluster_id)
+                    self._archive_snapshot()
+                self.masters -= read_store_json(self._directory).forgotten
+                self._save_cluster_id_and_masters(cluster_id)
                 self._copy.unlink(missing_ok=True)
                 self.cluster_id = self._last = cluster_id
 
-    def _archive(self) -> None:
+    def _archive_snapshot(self) -> None:
         """Archive the previous cluster's snapshot, because it may be the only remaining copy."""
         if not self._copy.exists():
             return
         kept = self._copy.with_name(f"store-copy-{re.sub('[^A-Za-z0-9-]', '_', self._last)[:64] or 'unknown'}.json")
         self._copy.replace(kept)
-        self._archived(kept, self._last)
+        self._log_and_prune_archives(kept, self._last)
 
-    def _archived(self, kept: Path, cluster_id: str) -> None:
+    def _log_and_prune_archives(self, kept: Path, cluster_id: str) -> None:
         """Log an archived snapshot and delete the oldest archives."""
         log.warning("event=copy_kept path=%s cluster=%s", kept, json.dumps(cluster_id))
         for old in sorted(kept.parent.glob("store-copy-*.json"), key=lambda path: path.stat().st_mtime)[:-KEPT]:
             old.unlink(missing_ok=True)
 
-    def save(self, snapshot: Snapshot) -> None:
+    def save_snapshot(self, snapshot: Snapshot) -> None:
         """Write the snapshot to store-copy.json, if it belongs to the last cluster seen in this store."""
         if snapshot.cluster_id == self.cluster_id:
-            _write(self._copy, snapshot)
+            _write_snapshot_file(self._copy, snapshot)
 
     def report_missing_drivers(self, snapshot: Snapshot, stored: Collection[str]) -> None:
         """Log the drivers that are in `snapshot` but missing from a restored store. Archive the snapshot if a missing driver is unfinished.
@@ -167,8 +169,8 @@ class SnapshotFiles:
         """
         names = sorted({name for kind, name in snapshot.raws if kind == "driver"}.difference(stored))
         missing = [records.decode(snapshot.raws["driver", name], "driver", name) for name in names]
-        finished = [driver.id for driver in missing if backup.over("driver", driver.record)]
-        unfinished = [driver.id for driver in missing if not backup.over("driver", driver.record)]
+        finished = [driver.id for driver in missing if backup.is_inactive_record("driver", driver.record)]
+        unfinished = [driver.id for driver in missing if not backup.is_inactive_record("driver", driver.record)]
         if finished:
             log.warning("event=history_not_restored count=%d drivers=%s", len(finished), ",".join(finished[:LOGGED_DRIVERS]))
         if not unfinished:
@@ -180,18 +182,18 @@ class SnapshotFiles:
             ",".join(unfinished[:LOGGED_DRIVERS]),
         )
         archive = self._copy.with_name(f"store-copy-{snapshot.cluster_id}-{snapshot.number}.json")
-        if _write(archive, snapshot):
+        if _write_snapshot_file(archive, snapshot):
             with contextlib.suppress(OSError):
-                self._archived(archive, snapshot.cluster_id)
+                self._log_and_prune_archives(archive, snapshot.cluster_id)
 
 
-def _write(path: Path, snapshot: Snapshot) -> bool:
+def _write_snapshot_file(path: Path, snapshot: Snapshot) -> bool:
     """Write a snapshot in the backup format. Return whether that succeeded."""
     content = backup.Backup(
         snapshot.cluster_id, snapshot.number, snapshot.seen_ms, led=True, mode="ZOOKEEPER", raws=snapshot.raws, version=snapshot.version
     )
     try:
-        files.replace(path, backup.encode(content))
+        files.replace_atomically(path, backup.encode(content))
     except (OSError, backup.BadBackup) as error:
         log.warning("event=copy_not_written path=%s why=%r", path, str(error))
         return False

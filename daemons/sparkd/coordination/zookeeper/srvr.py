@@ -15,12 +15,12 @@ class Response(NamedTuple):
     certificate_expiry_s: float | None
 
 
-async def mode(host: str, port: int, timeout_s: float, tls: ssl.SSLContext | None) -> str:
+async def query_server_mode(host: str, port: int, timeout_s: float, tls: ssl.SSLContext | None) -> str:
     """Return the server's mode, such as leader or read-only. Otherwise return looking (no quorum), forbidden (no `srvr`) or down."""
-    return (await query(host, port, timeout_s, tls)).mode
+    return (await query_server_status(host, port, timeout_s, tls)).mode
 
 
-async def query(host: str, port: int, timeout_s: float, tls: ssl.SSLContext | None) -> Response:
+async def query_server_status(host: str, port: int, timeout_s: float, tls: ssl.SSLContext | None) -> Response:
     """Return the server's mode, as `mode` does, and its certificate's expiry."""
     found = "down"
     expiry_s = None

@@ -59,33 +59,35 @@ class ZooKeeperTerm(Term):
         self.short_lease: ShortLease | None = None  # None if the lease always has its full length.
 
 
-async def list_names(bridge: Bridge, place: layout.StoreLocation) -> Names:
+async def list_record_names(bridge: Bridge, place: layout.StoreLocation) -> Names:
     """Return the names of all records. The requests run in parallel, because each round trip can add 20 ms or more to a failover."""
-    kinds, aside, *below = await asyncio.gather(*map(bridge.children, (place.records, place.set_aside, *map(place.kind, layout.KINDS))))
+    kinds, aside, *below = await asyncio.gather(
+        *map(bridge.list_children, (place.records_path, place.quarantine_path, *map(place.record_kind_path, layout.KINDS)))
+    )
     found = dict(zip(layout.KINDS, below, strict=True))
     for kind in sorted({*kinds} - {*found}):  # A newer version of sparkd may have added kinds.
-        found[kind] = await bridge.children(place.kind(kind))
+        found[kind] = await bridge.list_children(place.record_kind_path(kind))
     return Names(found, aside)
 
 
-async def read_raw(
+async def read_raw_records(
     bridge: Bridge, place: layout.StoreLocation, names: Mapping[str, Sequence[str]], ahead: int = READ_AHEAD
 ) -> AsyncGenerator[tuple[str, str, bytes]]:
     """Yield the kind, name and bytes of the records in `names`, in no particular order. `ahead` is passed to Bridge.read_batches."""
     wanted = [(kind, name) for kind, below in names.items() for name in below]
-    parents = {kind: place.kind(kind) for kind in names}
-    async with contextlib.aclosing(bridge.read_batches([f"{parents[kind]}/{name}" for kind, name in wanted], ahead)) as batches:
+    parents = {kind: place.record_kind_path(kind) for kind in names}
+    async with contextlib.aclosing(bridge.read_znodes_in_batches([f"{parents[kind]}/{name}" for kind, name in wanted], ahead)) as batches:
         async for batch in batches:
             for index, raw in batch:
                 kind, name = wanted[index]
                 yield kind, name, raw
 
 
-def write_ops(place: layout.StoreLocation, known: RecordIndex, chunk: Sequence[Put]) -> list[Op]:
+def build_write_operations(place: layout.StoreLocation, known: RecordIndex, chunk: Sequence[Put]) -> list[Op]:
     """Return the operations that create, update or delete a chunk's records. `known` lists the records that exist."""
     ops = []
     for put in chunk:
-        path = f"{place.kind(put.key[0])}/{records.node_name(put.key[1])}"
+        path = f"{place.record_kind_path(put.key[0])}/{records.record_id_to_node_name(put.key[1])}"
         exists = put.key in known.orders
         if put.raw is not None:
             ops.append(Op("set" if exists else "create", path, put.raw))

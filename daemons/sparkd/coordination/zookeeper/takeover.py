@@ -22,7 +22,7 @@ class LeaseTracker:
         self._seen: object = None
         self._since = 0.0
 
-    def left(self, seen: object, lease_s: float, connected_at: float, now: float) -> float:
+    def remaining_leader_lease_s(self, seen: object, lease_s: float, connected_at: float, now: float) -> float:
         """Return the maximum remaining time of the leader's lease, or 0.0 if it has expired.
 
         `seen` is any value that changes with each write by the leader, such as znode versions. `connected_at` is the time at which the

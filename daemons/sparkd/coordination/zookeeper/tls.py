@@ -9,7 +9,7 @@ from ...util.tls import client_context
 from ..api import Misconfigured
 
 
-def zookeeper_context(settings: RecoverySettings) -> ssl.SSLContext | None:
+def load_zookeeper_tls_context(settings: RecoverySettings) -> ssl.SSLContext | None:
     """Load the files of spark.sparkd.zookeeper.tls.*, and return their context, or None if TLS is off. Raises Misconfigured."""
     tls = settings.zookeeper_tls
     if tls is None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from .. import applications, attempts
 from ..entities import Application, Driver, Worker
-from ..resources import Request, Shape, counted, covers, request_of
+from ..resources import Request, Shape, build_resource_request, count_addresses, has_enough_resources
 from ..scheduling import admission, deadlock
 from ..scheduling.fit import Obstacle
 from ..scheduling.queues import Size
@@ -40,15 +40,15 @@ def queue_statuses(cluster: ClusterState) -> tuple[QueueStatus, ...]:
     if not cluster.policy.queues:
         return ()
     ledger = cluster.ledger
-    active = Counter(map(ledger.queue_of, cluster.applications.values()))
-    waiting = Counter(ledger.queue_of(cluster.applications[app_id]) for app_id in {app_id for app_id, _ in cluster.demands})
+    active = Counter(map(ledger.effective_queue_name, cluster.applications.values()))
+    waiting = Counter(ledger.effective_queue_name(cluster.applications[app_id]) for app_id in {app_id for app_id, _ in cluster.demands})
     # Count by group, because tens of thousands of drivers can be queued.
-    queued = Counter(ledger.queue_of(cluster.drivers[driver_id]) for driver_id in cluster.driver_queue.postponed_keys())
-    for request in cluster.driver_queue.requests():
-        queued[request.queue] += cluster.driver_queue.count(request)
+    queued = Counter(ledger.effective_queue_name(cluster.drivers[driver_id]) for driver_id in cluster.driver_queue.postponed_entry_keys())
+    for request in cluster.driver_queue.distinct_queued_requests():
+        queued[request.queue] += cluster.driver_queue.count_entries_in_group(request)
     statuses = []
     for name in sorted(ledger.queues):
-        usage = ledger.usage(name)
+        usage = ledger.queue_usage(name)
         maximum = usage.maximum if usage.queue.maximum < 100 else ledger.total
         statuses.append(
             QueueStatus(usage.queue, usage.guaranteed, maximum, usage.used, usage.preempted, active[name], waiting[name], queued[name])
@@ -84,87 +84,100 @@ def reservation_status(cluster: ClusterState, one: Reservation) -> ReservationSt
     else:
         waits_for = "preempted executors to exit"
     return ReservationStatus(
-        one.owner, is_driver, one.purpose, one.request.queue, one.worker_id, one.request.size, one.tier is Tier.SECURED, waits_for
+        one.owner,
+        is_driver,
+        one.purpose,
+        one.request.queue,
+        one.worker_id,
+        one.request.cores_and_memory,
+        one.tier is Tier.SECURED,
+        waits_for,
     )
 
 
-def reason(cluster: ClusterState, entity_id: str) -> str:
+def waiting_reason(cluster: ClusterState, entity_id: str) -> str:
     """Return a short phrase that says why a driver is queued or an application lacks executors, or "" if it is not waiting."""
     driver = cluster.drivers.get(entity_id)
     if driver is not None:
-        return _driver_reason(cluster, driver) if driver.state.queued else ""
+        return _driver_waiting_reason(cluster, driver) if driver.state.is_queued else ""
     application = cluster.applications.get(entity_id)
-    return _application_reason(cluster, application) if application is not None else ""
+    return _application_waiting_reason(cluster, application) if application is not None else ""
 
 
-def delay_reason(cluster: ClusterState, driver: Driver) -> str:
+def start_delay_reason(cluster: ClusterState, driver: Driver) -> str:
     """Return why a queued driver may not start even on free capacity, or ""."""
-    if cluster.deadlines.due(("driver", driver.id, 0)) is None:
+    if cluster.deadlines.get_deadline(("driver", driver.id, 0)) is None:
         return ""
-    if obstacle := attempts.obstacle(cluster, driver):
+    if obstacle := attempts.find_start_blocker(cluster, driver):
         return f"Waiting for the end of {obstacle}"
     return f"Waiting for a back-off of {driver.backoff_s:g} s after a failure" if driver.backoff_s else ""
 
 
-def _driver_reason(cluster: ClusterState, driver: Driver) -> str:
-    if delay := delay_reason(cluster, driver):
+def _driver_waiting_reason(cluster: ClusterState, driver: Driver) -> str:
+    if delay := start_delay_reason(cluster, driver):
         return delay
-    if cluster.policy.max_drivers is not None and not cluster.has_slot(driver.id):
+    if cluster.policy.max_drivers is not None and not cluster.has_free_driver_slot(driver.id):
         return "spark.deploy.maxDrivers is reached"
-    request = cluster.requirements(driver)
-    if found := _reservation_reason(cluster, driver.id) or _limit_reason(cluster, request, True) or _capacity_reason(cluster, request):
+    request = cluster.driver_resource_request(driver)
+    if (
+        found := _describe_reservation_wait(cluster, driver.id)
+        or _describe_exceeded_limit(cluster, request, True)
+        or _describe_missing_capacity(cluster, request)
+    ):
         return found
-    if admission.choose_slots(cluster, request, driver.id) is not None:
+    if admission.place_driver_and_executor(cluster, request, driver.id) is not None:
         return "About to be scheduled"
-    possible = cluster.ledger.fit(cluster.job_of(driver)).obstacle is not Obstacle.EXECUTOR_SIZE
+    possible = cluster.ledger.evaluate_job_fit(cluster.job_of_driver(driver)).obstacle is not Obstacle.EXECUTOR_SIZE
     return "No capacity would remain for an executor" if possible else "No worker is large enough for its executor"
 
 
 def lacks_executor_capacity(cluster: ClusterState, request: Request) -> bool:
     """Return whether a driver fits on a worker, but its first executor would not."""
-    return cluster.capacity.first(request) >= 0 and admission.choose_slots(cluster, request) is None
+    return cluster.capacity.first_fitting_worker_index(request) >= 0 and admission.place_driver_and_executor(cluster, request) is None
 
 
-def _limit_reason(cluster: ClusterState, request: Request, driver: bool = False) -> str:
+def _describe_exceeded_limit(cluster: ClusterState, request: Request, driver: bool = False) -> str:
     return {
         "maximum": f"Queue {request.queue} would exceed its maximum",
         "drivers": f"The drivers of queue {request.queue} have reached their limit",
         "lacking": "Too many running drivers lack executors",
         "": "",
-    }[admission.exceeded_limit(cluster, request, driver)]
+    }[admission.find_exceeded_queue_limit(cluster, request, driver)]
 
 
-def _reservation_reason(cluster: ClusterState, owner: str) -> str:
-    held = [one for one in cluster.reservations.of(owner) if one.tier is not Tier.FREED and one.purpose not in CLAIMED]
+def _describe_reservation_wait(cluster: ClusterState, owner: str) -> str:
+    held = [one for one in cluster.reservations.list_for_owner(owner) if one.tier is not Tier.FREED and one.purpose not in CLAIMED]
     held.sort(key=lambda one: one.tier)
     return f"Waiting for {reservation_status(cluster, held[-1]).waits_for} on {held[-1].worker_id}" if held else ""
 
 
 def blocking_reservations(cluster: ClusterState, owner: str, request: Request) -> list[Reservation]:
     """Return the reservations of others on the workers where a request would fit without them. Empty if it fits anywhere."""
-    if cluster.capacity.first(request) >= 0:
+    if cluster.capacity.first_fitting_worker_index(request) >= 0:
         return []
     found = [(one, cluster.workers.get(one.worker_id)) for one in cluster.reservations if one.owner != owner]
-    return [one for one, on in found if on and on.could_run(request) and _is_free(on, request)]
+    return [one for one, on in found if on and on.could_run_when_idle(request) and _has_free_capacity(on, request)]
 
 
-def _is_free(worker: Worker, request: Request) -> bool:
-    return Size(worker.cores_free, worker.memory_free).covers(request.size) and covers(counted(worker.resources_free), request.needs)
+def _has_free_capacity(worker: Worker, request: Request) -> bool:
+    return Size(worker.cores_free, worker.memory_free).can_fit_size(request.cores_and_memory) and has_enough_resources(
+        count_addresses(worker.resources_free), request.needs
+    )
 
 
-def _application_reason(cluster: ClusterState, application: Application) -> str:
-    if application.silent:
+def _application_waiting_reason(cluster: ClusterState, application: Application) -> str:
+    if application.is_driver_unresponsive:
         return "Its driver is not responding"
     for profile_id in application.profiles:
-        wanted = applications.demand(cluster, application, profile_id)
-        if cluster.is_parked(application.id, profile_id) and application.holds:
+        wanted = applications.remaining_executor_demand(cluster, application, profile_id)
+        if cluster.is_demand_postponed(application.id, profile_id) and application.holds:
             return "Its executors failed at startup"
-        if wanted.open:
-            request = request_of(wanted.shape, cluster.ledger.queue_of(application))
+        if wanted.needs_more_executors:
+            request = build_resource_request(wanted.min_executor_requirements, cluster.ledger.effective_queue_name(application))
             return (
-                _reservation_reason(cluster, application.id)
-                or _limit_reason(cluster, request)
-                or _capacity_reason(cluster, request)
+                _describe_reservation_wait(cluster, application.id)
+                or _describe_exceeded_limit(cluster, request)
+                or _describe_missing_capacity(cluster, request)
                 or "About to be scheduled"
             )
         if not application.executors and wanted.executors_left > 0:
@@ -172,12 +185,12 @@ def _application_reason(cluster: ClusterState, application: Application) -> str:
     return "" if application.executors else "No executors requested"
 
 
-def _capacity_reason(cluster: ClusterState, shape: Shape) -> str:
+def _describe_missing_capacity(cluster: ClusterState, shape: Shape) -> str:
     if OR in shape[2]:
         return "Detecting its Spark version"
     return (
         ""
-        if cluster.capacity.first(shape) >= 0
+        if cluster.capacity.first_fitting_worker_index(shape) >= 0
         else f"No worker has {shape[0]} core(s) and {shape[1]} MiB free{' and unreserved' if cluster.reservations else ''}"
     )
 
@@ -191,9 +204,12 @@ def deadlocked_drivers(cluster: ClusterState) -> list[Driver]:
         application = cluster.applications[app_id]
         driver = cluster.drivers.get(application.description.driver_id)
         if driver is not None and driver.state is DriverState.RUNNING and driver.id not in working:
-            waiting[driver] = request_of(applications.demand(cluster, application, profile_id).shape, ledger.queue_of(application))
+            waiting[driver] = build_resource_request(
+                applications.remaining_executor_demand(cluster, application, profile_id).min_executor_requirements,
+                ledger.effective_queue_name(application),
+            )
     if not waiting:
         return []
     workers = (worker for worker in cluster.workers.values() if worker.state in (WorkerState.ALIVE, WorkerState.UNKNOWN))
-    maximums = {name: ledger.usage(name).maximum for name in ledger.queues}
-    return deadlock.deadlocked(waiting, {driver: ledger.queue_of(driver) for driver in waiting}, workers, maximums)
+    maximums = {name: ledger.queue_usage(name).maximum for name in ledger.queues}
+    return deadlock.find_deadlocked_drivers(waiting, {driver: ledger.effective_queue_name(driver) for driver in waiting}, workers, maximums)

@@ -1,6 +1,6 @@
 """The scheduling policy: which process starts where, which capacity is reserved, and which executors are preempted. No I/O.
 
-`Cluster._schedule` serves restarting drivers (restarts.py) after every event. It then runs the pass (queue_scheduling.py) and the review
+`Cluster._run_scheduler` serves restarting drivers (restarts.py) after every event. It then runs the pass (queue_scheduling.py) and the review
 (reserving.py).
 docs/reference/scheduler.md has the rules.
 

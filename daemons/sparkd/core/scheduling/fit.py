@@ -1,6 +1,6 @@
 """Decides whether a job can ever run: whether its driver and its first executor fit together in the idle cluster and in their queue.
 
-Warnings, `--dry-run`, `--replace`, `explain` and the size of computed executors all follow from `evaluate`. All functions are pure.
+Warnings, `--dry-run`, `--replace`, `explain` and the size of computed executors all follow from `evaluate_job_fit`. All functions are pure.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from .. import computed_executors
-from ..entities import UNLIMITED, lines_of
-from ..resources import Needs, Request, counted, covers, needs_of
+from ..entities import UNLIMITED, worker_versions_and_features
+from ..resources import Needs, Request, count_addresses, has_enough_resources, to_hashable_amounts
 from ..values import ComputedExecutor, WorkerInfo
 from .queues import Size
 
@@ -26,22 +26,26 @@ class IdleWorker(NamedTuple):
     resources: Needs
 
     @classmethod
-    def of(cls, info: WorkerInfo) -> IdleWorker:
+    def from_worker_info(cls, info: WorkerInfo) -> IdleWorker:
         """Return the total capacity in a worker's registration."""
-        return cls(Size(info.cores, info.memory_mb), tuple(lines_of(info)), needs_of(counted(info.resources)))
+        return cls(
+            Size(info.cores, info.memory_mb),
+            tuple(worker_versions_and_features(info)),
+            to_hashable_amounts(count_addresses(info.resources)),
+        )
 
-    def supports(self, request: Request) -> bool:
+    def has_version_and_resources(self, request: Request) -> bool:
         """Return whether the worker has a request's Spark version and custom resources."""
-        return (not request.line or request.line in self.lines) and covers(dict(self.resources), request.needs)
+        return (not request.line or request.line in self.lines) and has_enough_resources(dict(self.resources), request.needs)
 
-    def holds(self, request: Request) -> bool:
+    def can_fit_request(self, request: Request) -> bool:
         """Return whether a request fits on the worker."""
-        return self.size.covers(request.size) and self.supports(request)
+        return self.size.can_fit_size(request.cores_and_memory) and self.has_version_and_resources(request)
 
-    def beside(self, request: Request) -> IdleWorker:
+    def subtract_request(self, request: Request) -> IdleWorker:
         """Return the capacity that remains beside a process."""
         resources = Counter(dict(self.resources)) - Counter(dict(request.needs))
-        return IdleWorker(self.size.minus(request.size), self.lines, needs_of(resources))
+        return IdleWorker(self.size.subtract_size(request.cores_and_memory), self.lines, to_hashable_amounts(resources))
 
 
 class Job(NamedTuple):
@@ -82,100 +86,104 @@ class Fit(NamedTuple):
     shrunk: ComputedExecutor | None = None
 
 
-def evaluate(job: Job, workers: Mapping[IdleWorker, int], maximum: Size) -> Fit:
+def evaluate_job_fit(job: Job, workers: Mapping[IdleWorker, int], maximum: Size) -> Fit:
     """Return whether a job can run alone, and with which executor. `workers` has the number of usable workers of each kind."""
-    obstacle = _driver_obstacle(job, workers, maximum)
+    obstacle = _find_driver_obstacle(job, workers, maximum)
     if obstacle or job.executor is None:
         return Fit(obstacle, job.executor)
-    remaining = _beside_driver(job, workers)
-    allowed = executor_maximum(job, maximum)
+    remaining = _capacities_left_after_driver(job, workers)
+    allowed = queue_limit_left_for_executors(job, maximum)
     executor = job.executor
-    shrunk = _shrink(job.computed, [one.size for one in remaining if one.supports(executor)], allowed) if job.computed else None
+    shrunk = (
+        _shrink_executor_to_fit(job.computed, [one.size for one in remaining if one.has_version_and_resources(executor)], allowed)
+        if job.computed
+        else None
+    )
     if shrunk is not None:
-        size = computed_executors.size_of(shrunk)
+        size = computed_executors.scheduled_executor_size(shrunk)
         executor = executor._replace(cores=size.cores, memory_mb=size.memory_mb)
-    obstacle = _executor_obstacle(job, executor, workers, remaining, allowed)
+    obstacle = _find_executor_obstacle(job, executor, workers, remaining, allowed)
     if obstacle or executor == job.executor:
         return Fit(obstacle, job.executor)
     return Fit(None, executor, shrunk)
 
 
-def executor_maximum(job: Job, maximum: Size) -> Size:
+def queue_limit_left_for_executors(job: Job, maximum: Size) -> Size:
     """Return the part of a queue's maximum that a job's driver leaves. A program can choose another queue than its driver's queue."""
-    return maximum.minus(job.driver.size) if job.driver is not None and job.driver.queue == job.queue else maximum
+    return maximum.subtract_size(job.driver.cores_and_memory) if job.driver is not None and job.driver.queue == job.queue else maximum
 
 
-def spare_executor_mb(job: Job, workers: Mapping[IdleWorker, int], maximum: Size) -> int | None:
+def executor_memory_headroom_mb(job: Job, workers: Mapping[IdleWorker, int], maximum: Size) -> int | None:
     """Return how much more memory a job's executor could have with the same cores. Return None if even its current size cannot run."""
-    if job.executor is None or evaluate(job._replace(computed=None), workers, maximum).obstacle:
+    if job.executor is None or evaluate_job_fit(job._replace(computed=None), workers, maximum).obstacle:
         return None
-    worker_mb = max(worker.size.memory_mb for worker in _beside_driver(job, workers) if worker.holds(job.executor))
-    return min(worker_mb, executor_maximum(job, maximum).memory_mb) - job.executor.memory_mb
+    worker_mb = max(worker.size.memory_mb for worker in _capacities_left_after_driver(job, workers) if worker.can_fit_request(job.executor))
+    return min(worker_mb, queue_limit_left_for_executors(job, maximum).memory_mb) - job.executor.memory_mb
 
 
-def spare_driver_mb(job: Job, workers: Mapping[IdleWorker, int], maximum: Size) -> int | None:
+def driver_memory_headroom_mb(job: Job, workers: Mapping[IdleWorker, int], maximum: Size) -> int | None:
     """Return how much more memory a job's driver could have. Return None if even its current size cannot run."""
     driver = job.driver
-    if driver is None or evaluate(job, workers, maximum).obstacle:
+    if driver is None or evaluate_job_fit(job, workers, maximum).obstacle:
         return None
     # Only the smallest executor decides whether the job can run, and shrinking it for each worker in each step would be slow.
     if job.computed is not None and job.executor is not None:
-        smallest = computed_executors.size_of(computed_executors.shrink(job.computed, Size()))
+        smallest = computed_executors.scheduled_executor_size(computed_executors.shrink_to_capacity(job.computed, Size()))
         job = job._replace(executor=job.executor._replace(cores=smallest.cores, memory_mb=smallest.memory_mb), computed=None)
 
-    def is_too_large(memory_mb: int) -> bool:
-        return evaluate(job._replace(driver=driver._replace(memory_mb=memory_mb)), workers, maximum).obstacle is not None
+    def is_driver_too_large(memory_mb: int) -> bool:
+        return evaluate_job_fit(job._replace(driver=driver._replace(memory_mb=memory_mb)), workers, maximum).obstacle is not None
 
     larger_sizes = range(driver.memory_mb + 1, max(worker.size.memory_mb for worker in workers) + 1)
-    return bisect_left(larger_sizes, True, key=is_too_large)
+    return bisect_left(larger_sizes, True, key=is_driver_too_large)
 
 
-def _driver_obstacle(job: Job, workers: Collection[IdleWorker], maximum: Size) -> Obstacle | None:
+def _find_driver_obstacle(job: Job, workers: Collection[IdleWorker], maximum: Size) -> Obstacle | None:
     if job.driver is None or job.driver_host is not None:
         return None
-    if workers and not maximum.covers(job.driver.size):
+    if workers and not maximum.can_fit_size(job.driver.cores_and_memory):
         return Obstacle.DRIVER_MAXIMUM
-    if not any(worker.holds(job.driver) for worker in workers):
-        return _cause_other_than_size(job.driver, workers) or Obstacle.DRIVER_SIZE
+    if not any(worker.can_fit_request(job.driver) for worker in workers):
+        return _find_non_size_obstacle(job.driver, workers) or Obstacle.DRIVER_SIZE
     return None
 
 
-def _executor_obstacle(
+def _find_executor_obstacle(
     job: Job, executor: Request, workers: Collection[IdleWorker], remaining: Collection[IdleWorker], allowed: Size
 ) -> Obstacle | None:
     if executor.cores > job.core_limit:
         return Obstacle.CORE_LIMIT
     if executor.cores < job.task_cores:
         return Obstacle.TASK_CORES
-    if not any(worker.holds(executor) for worker in workers):
-        return _cause_other_than_size(executor, workers) or Obstacle.EXECUTOR_SIZE
-    if not any(worker.holds(executor) for worker in remaining):
+    if not any(worker.can_fit_request(executor) for worker in workers):
+        return _find_non_size_obstacle(executor, workers) or Obstacle.EXECUTOR_SIZE
+    if not any(worker.can_fit_request(executor) for worker in remaining):
         return Obstacle.SAME_WORKER
-    return None if allowed.covers(executor.size) else Obstacle.EXECUTOR_MAXIMUM
+    return None if allowed.can_fit_size(executor.cores_and_memory) else Obstacle.EXECUTOR_MAXIMUM
 
 
-def _cause_other_than_size(request: Request, workers: Collection[IdleWorker]) -> Obstacle | None:
+def _find_non_size_obstacle(request: Request, workers: Collection[IdleWorker]) -> Obstacle | None:
     if not workers:
         return Obstacle.NO_WORKERS
-    return Obstacle.VERSION if any(worker.holds(request._replace(line="")) for worker in workers) else None
+    return Obstacle.VERSION if any(worker.can_fit_request(request._replace(line="")) for worker in workers) else None
 
 
-def _beside_driver(job: Job, workers: Mapping[IdleWorker, int]) -> list[IdleWorker]:
+def _capacities_left_after_driver(job: Job, workers: Mapping[IdleWorker, int]) -> list[IdleWorker]:
     """Return the kinds of workers that remain for the executor. A driver with a choice of workers can leave any worker free."""
     if job.driver is None:
         return list(workers)
-    hosts = [job.driver_host] if job.driver_host else [worker for worker in workers if worker.holds(job.driver)]
+    hosts = [job.driver_host] if job.driver_host else [worker for worker in workers if worker.can_fit_request(job.driver)]
     if sum(workers.get(host, 0) for host in hosts) > 1:
         return list(workers)
-    return [worker.beside(job.driver) if worker in hosts else worker for worker in workers]
+    return [worker.subtract_request(job.driver) if worker in hosts else worker for worker in workers]
 
 
-def _shrink(executor: ComputedExecutor, capacities: Collection[Size], allowed: Size) -> ComputedExecutor:
+def _shrink_executor_to_fit(executor: ComputedExecutor, capacities: Collection[Size], allowed: Size) -> ComputedExecutor:
     """Return the largest form of an executor that fits one of the capacities and `allowed`, or else its smallest form."""
     forms = []
     for capacity in capacities:
         limit = Size(*map(min, capacity, allowed))
-        form = computed_executors.shrink(executor, limit)
-        if limit.covers(computed_executors.size_of(form)):
+        form = computed_executors.shrink_to_capacity(executor, limit)
+        if limit.can_fit_size(computed_executors.scheduled_executor_size(form)):
             forms.append(form)
-    return max(forms, key=computed_executors.size_of) if forms else computed_executors.shrink(executor, Size())
+    return max(forms, key=computed_executors.scheduled_executor_size) if forms else computed_executors.shrink_to_capacity(executor, Size())

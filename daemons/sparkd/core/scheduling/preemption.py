@@ -23,19 +23,19 @@ NOTICE_S = 0.5
 RECOVERY_S, RETRY_S = 5.0, 1.0
 
 
-def preempt(cluster: ClusterState, executor: Executor, queue: str, now: Now) -> None:
+def preempt_executor(cluster: ClusterState, executor: Executor, queue: str, now: Now) -> None:
     """Decommission an executor, and set the timer that kills it. An executor that is still starting has no tasks to finish."""
     application = cluster.applications[executor.app_id]
     grace_s = cluster.policy.preemption_grace_s if executor.state is ExecutorState.RUNNING else 0.0
-    application.preempt(executor, queue)
-    cluster.move_executor(executor, ExecutorEvent.DECOMMISSIONED, now, _cause(executor))
-    cluster.deadlines.set(("preempted", application.id, executor.id), now.boot_s + max(grace_s, NOTICE_S))
+    application.mark_executor_preempted(executor, queue)
+    cluster.transition_executor(executor, ExecutorEvent.DECOMMISSIONED, now, _preemption_message(executor))
+    cluster.deadlines.set_deadline(("preempted", application.id, executor.id), now.boot_s + max(grace_s, NOTICE_S))
     cluster.counters["preempted_executors"] += 1
-    _notify(cluster, executor)
-    applications.sync_demands(cluster, application)
+    _notify_application(cluster, executor)
+    applications.sync_executor_demands(cluster, application)
 
 
-def end_grace_period(cluster: ClusterState, app_id: str, executor_id: int, now: Now) -> None:
+def kill_preempted_executor(cluster: ClusterState, app_id: str, executor_id: int, now: Now) -> None:
     """Kill a preempted executor, unless it has exited already."""
     application = cluster.applications.get(app_id)
     executor = application.executors.get(executor_id) if application is not None else None
@@ -43,30 +43,32 @@ def end_grace_period(cluster: ClusterState, app_id: str, executor_id: int, now: 
         return
     if application.state is ApplicationState.UNKNOWN:
         # The driver has not responded to this leader yet, so it cannot be notified.
-        cluster.deadlines.set(("preempted", app_id, executor_id), now.boot_s + RETRY_S)
+        cluster.deadlines.set_deadline(("preempted", app_id, executor_id), now.boot_s + RETRY_S)
         return
     # The driver ignored the first notification if the executor was still starting.
-    _notify(cluster, executor)
-    applications.kill_executor(cluster, application, executor, now, _cause(executor))
+    _notify_application(cluster, executor)
+    applications.kill_executor(cluster, application, executor, now, _preemption_message(executor))
     # The driver removes the executor now instead of at its exit, and therefore ignores tasks that fail while the executor shuts down.
-    _notify(cluster, executor)
-    applications.sync_demands(cluster, application)
+    _notify_application(cluster, executor)
+    applications.sync_executor_demands(cluster, application)
 
 
-def resume(cluster: ClusterState, now: Now) -> None:
+def restart_grace_periods(cluster: ClusterState, now: Now) -> None:
     """Restart the grace periods of the executors that an earlier leader preempted. None ends before its capacity is reserved again."""
     cluster.next_review_s = now.boot_s + RECOVERY_S
     due_s = max(now.boot_s + cluster.policy.preemption_grace_s, cluster.next_review_s + cluster.policy.reservation_delay_s + RETRY_S)
     for application in cluster.applications.values():
         for executor in application.executors.values() if application.cores_preempted else ():
             if executor.preempted_for:
-                cluster.deadlines.set(("preempted", application.id, executor.id), due_s)
+                cluster.deadlines.set_deadline(("preempted", application.id, executor.id), due_s)
 
 
-def _cause(executor: Executor) -> str:
+def _preemption_message(executor: Executor) -> str:
     return f"preempted for queue {executor.preempted_for}"
 
 
-def _notify(cluster: ClusterState, executor: Executor) -> None:
-    state, cause = executor.state, _cause(executor)
-    cluster.effect(NotifyApplication(executor.app_id, "executor_updated", executor.id, executor.worker_id, state=state, message=cause))
+def _notify_application(cluster: ClusterState, executor: Executor) -> None:
+    state, cause = executor.state, _preemption_message(executor)
+    cluster.queue_outgoing_message(
+        NotifyApplication(executor.app_id, "executor_updated", executor.id, executor.worker_id, state=state, message=cause)
+    )

@@ -23,15 +23,15 @@ class Size(NamedTuple):
     cores: int = 0
     memory_mb: int = 0
 
-    def plus(self, other: Size) -> Size:
+    def add_size(self, other: Size) -> Size:
         """Return the sum of both sizes."""
         return Size(self.cores + other.cores, self.memory_mb + other.memory_mb)
 
-    def minus(self, other: Size) -> Size:
+    def subtract_size(self, other: Size) -> Size:
         """Return the difference, which can be negative."""
         return Size(self.cores - other.cores, self.memory_mb - other.memory_mb)
 
-    def covers(self, other: Size) -> bool:
+    def can_fit_size(self, other: Size) -> bool:
         """Return whether this size has at least the cores and the memory of `other`."""
         return self.cores >= other.cores and self.memory_mb >= other.memory_mb
 
@@ -49,7 +49,7 @@ def application_properties(driver_id: str, queue: str, attempt: int = 0) -> dict
     return {key: str(value) for key, value in values.items() if value}
 
 
-def validate_name(queues: Sequence[Queue], name: str) -> str:
+def validate_queue_name(queues: Sequence[Queue], name: str) -> str:
     """Return the error message for an unknown queue name, or "" if the name is valid or empty."""
     names = sorted({DEFAULT_QUEUE, *(queue.name for queue in queues)}) if name else ()
     if not name or name in names:
@@ -57,21 +57,21 @@ def validate_name(queues: Sequence[Queue], name: str) -> str:
     return f"the queue {name[:80]!r} does not exist; set {QUEUE_PROPERTY} or --queue to one of: {', '.join(names)}"
 
 
-def with_default(queues: Sequence[Queue]) -> tuple[Queue, ...]:
+def with_default_queue(queues: Sequence[Queue]) -> tuple[Queue, ...]:
     """Return the queues including `default`. If `default` is not configured, it is guaranteed the rest of the cluster."""
     if any(queue.name == DEFAULT_QUEUE for queue in queues):
         return tuple(queues)
     return (*queues, Queue(DEFAULT_QUEUE, max(0.0, 100 - sum(queue.guarantee for queue in queues))))
 
 
-def portion(total: Size, percent: float) -> Size:
+def capacity_for_percent(total: Size, percent: float) -> Size:
     """Return a percentage of the cluster, rounded down. A percentage above 0 is at least one core."""
     # The small addend compensates for binary fractions: 0.29 * 100 is slightly less than 29.
     cores, memory_mb = (int(amount * percent / 100 + 1e-6) for amount in total)
     return Size(max(cores, 1) if percent and total.cores else cores, memory_mb)
 
 
-def share(used: Size, total: Size) -> float:
+def dominant_resource_share(used: Size, total: Size) -> float:
     """Return the larger of the fractions of cores and of memory that `used` takes of `total`."""
     return max(used.cores / max(1, total.cores), used.memory_mb / max(1, total.memory_mb))
 
@@ -87,7 +87,7 @@ class Standing(NamedTuple):
 
 
 class QueueUsage(NamedTuple):
-    """A queue's limits and current usage, with the values that the scheduler derives from them. See `usage_of`."""
+    """A queue's limits and current usage, with the values that the scheduler derives from them. See `compute_queue_usage`."""
 
     queue: Queue
     guaranteed: Size
@@ -102,26 +102,28 @@ class QueueUsage(NamedTuple):
     rank: tuple[bool, float, float, str]  # the queue with the lowest rank gets the next free capacity
 
     @property
-    def excess(self) -> Size:
+    def preemptible_capacity(self) -> Size:
         """The capacity that other queues may reclaim by preemption. It is negative below the guarantee."""
-        return self.used.minus(self.guaranteed) if self.queue.preemptible else ZERO
+        return self.used.subtract_size(self.guaranteed) if self.queue.preemptible else ZERO
 
 
-def usage_of(queue: Queue, total: Size, guaranteed: Size, maximum: Size, used: Size, preempted: Size, reserved: Size) -> QueueUsage:
+def compute_queue_usage(
+    queue: Queue, total: Size, guaranteed: Size, maximum: Size, used: Size, preempted: Size, reserved: Size
+) -> QueueUsage:
     """Evaluate a queue's usage in a cluster of size `total`.
 
     Below their guarantees, queues grow in proportion to those guarantees. Above them, all queues borrow equal amounts.
     """
-    taken = used.plus(reserved)
-    allowed = maximum.minus(taken).minus(preempted)
-    owed = Size(*map(min, guaranteed.minus(taken), allowed))
-    fraction, guarantee, underserved = share(taken, total), queue.guarantee / 100, min(owed) > 0
+    taken = used.add_size(reserved)
+    allowed = maximum.subtract_size(taken).subtract_size(preempted)
+    owed = Size(*map(min, guaranteed.subtract_size(taken), allowed))
+    fraction, guarantee, underserved = dominant_resource_share(taken, total), queue.guarantee / 100, min(owed) > 0
     standing = Standing(fraction / guarantee, guarantee) if underserved else Standing(fraction - guarantee)
     rank = (not underserved, standing.level, -guarantee, queue.name)
     return QueueUsage(queue, guaranteed, maximum, used, preempted, taken, owed, allowed, underserved, standing, rank)
 
 
-def quota(standings: Sequence[Standing], free: Size, total: Size) -> Size:
+def fair_share_of_free_capacity(standings: Sequence[Standing], free: Size, total: Size) -> Size:
     """Return the part of `free` that belongs to the first competitor. `standings` must be sorted by level.
 
     The free capacity raises the lowest levels until they are equal (water-filling). The result assumes that every competitor uses its whole
@@ -130,12 +132,13 @@ def quota(standings: Sequence[Standing], free: Size, total: Size) -> Size:
     if len(standings) == 1:
         return free
     cores, memory_mb = (
-        int(_fill(standings, amount / max(1, whole)) * max(1, whole) + 1e-6) for amount, whole in zip(free, total, strict=True)
+        int(_water_filling_share(standings, amount / max(1, whole)) * max(1, whole) + 1e-6)
+        for amount, whole in zip(free, total, strict=True)
     )
     return Size(cores, memory_mb)
 
 
-def _fill(standings: Sequence[Standing], free: float) -> float:
+def _water_filling_share(standings: Sequence[Standing], free: float) -> float:
     """Return the fraction of the cluster that the first competitor gains when the fraction `free` is divided."""
     level, weights = standings[0].level, 0.0
     for one in standings:

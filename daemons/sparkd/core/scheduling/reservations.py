@@ -24,7 +24,7 @@ class Tier(IntEnum):
     SECURED = 0  # The capacity is free, or belongs to executors that are preempted or killed.
     GUARANTEED = 1  # Other processes must finish first. The request is within its queue's guarantee.
     BORROWING = 2  # Other processes must finish first. The request exceeds its queue's guarantee.
-    FREED = 3  # See `ClusterState.expect_exits`.
+    FREED = 3  # See `ClusterState.start_waiting_for_exits`.
 
 
 @dataclass(slots=True, eq=False)
@@ -48,7 +48,7 @@ class Reservation:
 
 
 class Reservations:
-    """All reservations, by worker and by owner. Use `ClusterState.reserve` and `release`, which also update the free capacity."""
+    """All reservations, by worker and by owner. Use `ClusterState.add_reservation` and `release`, which also update the free capacity."""
 
     def __init__(self) -> None:
         self._by_worker: dict[str, list[Reservation]] = {}
@@ -66,11 +66,11 @@ class Reservations:
         """Iterate over a snapshot of all reservations."""
         return iter([one for owned in self._by_owner.values() for one in owned])
 
-    def on(self, worker_id: str) -> Sequence[Reservation]:
+    def list_on_worker(self, worker_id: str) -> Sequence[Reservation]:
         """Return the reservations on a worker, in the order in which they get capacity."""
         return self._by_worker.get(worker_id, ())
 
-    def of(self, owner: str, purpose: str = "") -> list[Reservation]:
+    def list_for_owner(self, owner: str, purpose: str = "") -> list[Reservation]:
         """Return the reservations of a driver or an application, oldest first. If `purpose` is set, return only those with that purpose."""
         return [one for one in self._by_owner.get(owner, ()) if purpose in ("", one.purpose)]
 
@@ -78,14 +78,14 @@ class Reservations:
         """Return whether a driver or an application has a pending reservation."""
         return any(one in self.pending for one in self._by_owner.get(owner, ()))
 
-    def add(self, one: Reservation) -> None:
+    def add_reservation(self, one: Reservation) -> None:
         """Add a reservation."""
-        self._by_worker[one.worker_id] = sorted((*self.on(one.worker_id), one), key=lambda other: other.tier)
+        self._by_worker[one.worker_id] = sorted((*self.list_on_worker(one.worker_id), one), key=lambda other: other.tier)
         self._by_owner.setdefault(one.owner, []).append(one)
         if one.tier in (Tier.GUARANTEED, Tier.BORROWING):
             self.pending[one] = None
 
-    def remove(self, one: Reservation) -> None:
+    def remove_reservation(self, one: Reservation) -> None:
         """Remove a reservation."""
         self.pending.pop(one, None)
         for index, key in ((self._by_worker, one.worker_id), (self._by_owner, one.owner)):

@@ -10,18 +10,18 @@ from ..state import ClusterState
 from .reservations import CLAIMED
 
 
-def follow_workers(cluster: ClusterState) -> None:
+def resize_waiting_executors(cluster: ClusterState) -> None:
     """Resize the next executors of all applications, and the first executors of all queued drivers."""
     cluster.ledger.workers_changed = False
     for application in cluster.applications.values():
-        if applications.resize(cluster, application):
-            applications.sync_demands(cluster, application)
+        if applications.resize_next_executors(cluster, application):
+            applications.sync_executor_demands(cluster, application)
     # Tens of thousands of drivers can be queued, so examine only one driver of each group of equal requests.
-    for request in cluster.driver_queue.requests():
-        head = cluster.driver_queue.head(request)
+    for request in cluster.driver_queue.distinct_queued_requests():
+        head = cluster.driver_queue.first_entry_in_group(request)
         if request.computed is None or head is None:
             continue
-        resized = cluster.requirements(cluster.drivers[head[1]])
+        resized = cluster.driver_resource_request(cluster.drivers[head[1]])
         if resized != request:
-            moved = cluster.driver_queue.reshape(request, resized)
-            cluster.release(*(one for one in cluster.reservations if one.owner in moved and one.purpose not in CLAIMED))
+            moved = cluster.driver_queue.change_group_requirements(request, resized)
+            cluster.release_reservations(*(one for one in cluster.reservations if one.owner in moved and one.purpose not in CLAIMED))

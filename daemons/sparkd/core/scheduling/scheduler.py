@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from ..entities import UNLIMITED, Worker
-from ..resources import Amounts, Needs, Request, covers, shape_of, times
+from ..resources import Amounts, Needs, Request, build_requirements_tuple, count_fitting_processes, has_enough_resources
 from ..resources import Shape as Shape
 from ..values import Policy
 
@@ -55,11 +55,11 @@ class _Tree:
             cores[node] = cores[left] if cores[left] > cores[right] else cores[right]
             memory[node] = memory[left] if memory[left] > memory[right] else memory[right]
 
-    def free(self, slot: int) -> Free:
+    def free_capacity_at_index(self, slot: int) -> Free:
         """Return the free cores and memory of the worker at index `slot`."""
         return (self.cores[self.size + slot], self.memory[self.size + slot])
 
-    def set(self, slot: int, free: Free) -> None:
+    def set_free_capacity(self, slot: int, free: Free) -> None:
         """Set the free cores and memory of the worker at index `slot`."""
         node, cores, memory = self.size + slot, self.cores, self.memory
         cores[node], memory[node] = free
@@ -73,7 +73,7 @@ class _Tree:
             cores[node], memory[node] = most_cores, most_memory
             node >>= 1
 
-    def first(self, wanted_cores: int, wanted_memory: int, start: int) -> int:
+    def first_fitting_worker_index(self, wanted_cores: int, wanted_memory: int, start: int) -> int:
         """Return the index of the first worker at or after index `start` that has enough free cores and memory, or -1."""
         if start >= self.count:
             return -1
@@ -91,7 +91,7 @@ class _Tree:
                 return -1
             node += 1
 
-    def fitting(self, wanted_cores: int, wanted_memory: int) -> list[int]:
+    def fitting_worker_indexes(self, wanted_cores: int, wanted_memory: int) -> list[int]:
         """Return the indexes of all workers that have enough free cores and memory."""
         cores, memory, size = self.cores, self.memory, self.size
         if cores[1] < wanted_cores or memory[1] < wanted_memory:
@@ -112,9 +112,9 @@ class CapacityIndex:
         self._slots: dict[str, int] = {}
         self._having = Counter(line for lines in self._lines.values() for line in lines)
         self._amounts: dict[str, Amounts] = {}  # free custom resources by worker id
-        self._build({})
+        self._rebuild_capacity_index({})
 
-    def _build(self, free: Mapping[str, Free]) -> None:
+    def _rebuild_capacity_index(self, free: Mapping[str, Free]) -> None:
         self._ids = sorted(self._lines)
         self._slots = {worker_id: slot for slot, worker_id in enumerate(self._ids)}
         self._all = _Tree([free.get(known, NOTHING_FREE) for known in self._ids])
@@ -125,68 +125,70 @@ class CapacityIndex:
         return len(self._ids)
 
     @property
-    def exhausted(self) -> bool:
+    def has_no_free_cores(self) -> bool:
         """Whether no worker has a free core."""
         return self._all.cores[1] < 1
 
-    def id_at(self, slot: int) -> str:
+    def worker_id_at_index(self, slot: int) -> str:
         """Return the id of the worker at index `slot`."""
         return self._ids[slot]
 
-    def after(self, worker_id: str) -> int:
+    def index_after_worker(self, worker_id: str) -> int:
         """Return the index that follows a worker's index, or 0 if the worker is unknown."""
         return self._slots.get(worker_id, -1) + 1
 
-    def add(self, worker_id: str, lines: Collection[str] = ()) -> None:
+    def add_worker(self, worker_id: str, lines: Collection[str] = ()) -> None:
         """Add a worker without free capacity, or update its Spark versions. Adding a worker rebuilds the index."""
         known = self._lines.get(worker_id)
         if known is None:
-            free = self._free_of_all()
+            free = self._free_capacity_by_worker()
             self._lines[worker_id] = frozenset(lines)
             self._having.update(self._lines[worker_id])
-            self._build(free)
+            self._rebuild_capacity_index(free)
         elif known != frozenset(lines):
             self._lines[worker_id] = frozenset(lines)
             self._having.subtract(known)
             self._having.update(self._lines[worker_id])
             self._filtered.clear()
 
-    def discard(self, worker_id: str) -> None:
+    def remove_worker(self, worker_id: str) -> None:
         """Remove a worker."""
         if worker_id in self._lines:
-            free = self._free_of_all()
+            free = self._free_capacity_by_worker()
             self._having.subtract(self._lines.pop(worker_id))
             self._amounts.pop(worker_id, None)
-            self._build(free)
+            self._rebuild_capacity_index(free)
 
-    def _free_of_all(self) -> dict[str, Free]:
-        return {known: self._all.free(slot) for known, slot in self._slots.items()}
+    def _free_capacity_by_worker(self) -> dict[str, Free]:
+        return {known: self._all.free_capacity_at_index(slot) for known, slot in self._slots.items()}
 
-    def free(self, worker_id: str) -> Free:
+    def free_cores_and_memory(self, worker_id: str) -> Free:
         """Return a worker's free cores and memory."""
-        return self._all.free(self._slots[worker_id])
+        return self._all.free_capacity_at_index(self._slots[worker_id])
 
-    def amounts(self, worker_id: str) -> Amounts:
+    def free_custom_resources(self, worker_id: str) -> Amounts:
         """Return a worker's free amount of each custom resource."""
         return self._amounts.get(worker_id, NO_RESOURCES)
 
-    def set(self, worker_id: str, cores: int, memory_mb: int, amounts: Amounts = NO_RESOURCES) -> None:
+    def set_free_capacity(self, worker_id: str, cores: int, memory_mb: int, amounts: Amounts = NO_RESOURCES) -> None:
         """Set a worker's free cores, memory and custom resources. With cores = -1, no request fits on the worker."""
         slot, free = self._slots[worker_id], (cores, memory_mb)
-        if self._all.free(slot) == free and self.amounts(worker_id) == amounts:
+        if self._all.free_capacity_at_index(slot) == free and self.free_custom_resources(worker_id) == amounts:
             return
-        self._all.set(slot, free)
+        self._all.set_free_capacity(slot, free)
         if amounts:
             self._amounts[worker_id] = amounts
         else:
             self._amounts.pop(worker_id, None)
         for wanted, tree in self._filtered.items():
-            tree.set(slot, free if self._has(worker_id, *wanted) else NOTHING_FREE)
+            tree.set_free_capacity(slot, free if self._has_version_and_resources(worker_id, *wanted) else NOTHING_FREE)
 
-    def _has(self, worker_id: str, line: str, needs: Needs) -> bool:
-        return (not line or line in self._lines[worker_id]) and (not needs or covers(self.amounts(worker_id), needs))
+    def _has_version_and_resources(self, worker_id: str, line: str, needs: Needs) -> bool:
+        return (not line or line in self._lines[worker_id]) and (
+            not needs or has_enough_resources(self.free_custom_resources(worker_id), needs)
+        )
 
-    def _tree(self, shape: Shape) -> _Tree:
+    def _search_tree_for_requirements(self, shape: Shape) -> _Tree:
         line, needs = shape[2], shape[3] if len(shape) > 3 else ()
         if self._having[line] == len(self._ids):
             line = ""
@@ -196,22 +198,25 @@ class CapacityIndex:
         if tree is None:
             if len(self._filtered) >= TREES:
                 del self._filtered[next(iter(self._filtered))]
-            leaves = [self._all.free(slot) if self._has(known, line, needs) else NOTHING_FREE for slot, known in enumerate(self._ids)]
+            leaves = [
+                self._all.free_capacity_at_index(slot) if self._has_version_and_resources(known, line, needs) else NOTHING_FREE
+                for slot, known in enumerate(self._ids)
+            ]
             tree = self._filtered[line, needs] = _Tree(leaves)
         return tree
 
-    def first(self, shape: Shape, start: int = 0) -> int:
+    def first_fitting_worker_index(self, shape: Shape, start: int = 0) -> int:
         """Return the index of the first worker at or after index `start` that meets the requirements in `shape`, or -1."""
-        return self._tree(shape).first(shape[0], shape[1], start)
+        return self._search_tree_for_requirements(shape).first_fitting_worker_index(shape[0], shape[1], start)
 
-    def fitting(self, shape: Shape) -> list[int]:
+    def fitting_worker_indexes(self, shape: Shape) -> list[int]:
         """Return the indexes of all workers that meet the requirements in `shape`, in order of worker ids."""
-        return self._tree(shape).fitting(shape[0], shape[1])
+        return self._search_tree_for_requirements(shape).fitting_worker_indexes(shape[0], shape[1])
 
-    def next_round_robin(self, shape: Shape, position: int) -> int:
+    def next_round_robin_worker_index(self, shape: Shape, position: int) -> int:
         """Return the index of the first worker that meets the requirements, searching from `position` and wrapping around, or -1."""
-        found = self.first(shape, position)
-        return found if found >= 0 or position == 0 else self.first(shape)
+        found = self.first_fitting_worker_index(shape, position)
+        return found if found >= 0 or position == 0 else self.first_fitting_worker_index(shape)
 
 
 class _ShapeHeap(Generic[K]):
@@ -252,17 +257,17 @@ class ShapeQueue(Generic[K]):
         return iter([key for _, key in sorted((order, key) for key, (order, _) in self._members.items())])
 
     @property
-    def ready(self) -> bool:
+    def has_unblocked_entries(self) -> bool:
         """Whether any queued entry may fit on a worker, that is, whether any group of entries is not blocked."""
         return bool(self._ready)
 
-    def add(self, key: K, order: Order, shape: Shape) -> None:
+    def enqueue_entry(self, key: K, order: Order, shape: Shape) -> None:
         """Queue a key with its resource requirements (`shape`). If the key is already queued, update its order and requirements."""
         known = self._members.get(key)
         if known == (order, shape):
             return
         if known is not None:
-            self.remove(key)
+            self.remove_entry(key)
         line = self._lines.get(shape)
         if line is None:
             line = self._lines[shape] = _ShapeHeap(shape)
@@ -272,7 +277,7 @@ class ShapeQueue(Generic[K]):
         if not line.blocked:
             self._ready.add(shape)
 
-    def reshape(self, old: Shape, new: Shape) -> set[K]:
+    def change_group_requirements(self, old: Shape, new: Shape) -> set[K]:
         """Change the requirements of a whole group of entries, and return their keys."""
         line = self._lines.pop(old)
         self._ready.discard(old)
@@ -287,12 +292,12 @@ class ShapeQueue(Generic[K]):
             self._ready.add(new)
         return set(moved)
 
-    def ahead(self, key: K) -> int:
+    def count_entries_ahead(self, key: K) -> int:
         """Return how many keys come before this one."""
         mine = self._members[key][0]
         return sum(order < mine for order, _ in self._members.values())
 
-    def remove(self, key: K) -> None:
+    def remove_entry(self, key: K) -> None:
         """Remove a key, if it is queued."""
         known = self._members.pop(key, None)
         if known is None:
@@ -306,11 +311,11 @@ class ShapeQueue(Generic[K]):
         else:
             # The removed key is still in the heap. Call `head` for its side effect, which pops removed keys from the top of the heap.
             # Without this call, removed keys would pile up and slow down a later call.
-            self.head(known[1])
+            self.first_entry_in_group(known[1])
             if len(line.heap) > 2 * line.size + 16:
-                line.heap = list(self.entries(known[1]))
+                line.heap = list(self.entries_in_group(known[1]))
 
-    def head(self, shape: Shape) -> tuple[Order, K] | None:
+    def first_entry_in_group(self, shape: Shape) -> tuple[Order, K] | None:
         """Return the order and key of the first entry with these resource requirements, or None."""
         line = self._lines.get(shape)
         if line is None:
@@ -320,21 +325,21 @@ class ShapeQueue(Generic[K]):
             heapq.heappop(heap)
         return heap[0] if heap else None
 
-    def ready_count(self) -> int:
+    def count_unblocked_entries(self) -> int:
         """Return the number of entries that are not blocked."""
         return sum(self._lines[shape].size for shape in self._ready)
 
-    def ready_head(self, shape: Shape) -> tuple[Order, K] | None:
+    def first_unblocked_entry(self, shape: Shape) -> tuple[Order, K] | None:
         """Return the first entry with these resource requirements, or None if there is none or the entries are blocked."""
-        return self.head(shape) if shape in self._ready else None
+        return self.first_entry_in_group(shape) if shape in self._ready else None
 
-    def heads(self) -> list[tuple[Order, Shape]]:
+    def unblocked_group_heads(self) -> list[tuple[Order, Shape]]:
         """Return a heap with one item for each unblocked group of entries: (order of its first entry, its resource requirements)."""
-        found = [(head[0], shape) for shape in self._ready if (head := self.head(shape)) is not None]
+        found = [(head[0], shape) for shape in self._ready if (head := self.first_entry_in_group(shape)) is not None]
         heapq.heapify(found)
         return found
 
-    def entries(self, shape: Shape) -> Iterator[tuple[Order, K]]:
+    def entries_in_group(self, shape: Shape) -> Iterator[tuple[Order, K]]:
         """Yield the order and key of the entries with these requirements, in queue order. The cost depends only on how many are read."""
         heap = self._lines[shape].heap if shape in self._lines else []
         frontier, last = [(heap[0], 0)] if heap else [], None
@@ -345,57 +350,62 @@ class ShapeQueue(Generic[K]):
             for child in range(2 * index + 1, min(2 * index + 3, len(heap))):
                 heapq.heappush(frontier, (heap[child], child))
 
-    def block(self, shape: Shape) -> None:
-        """Skip all entries with these resource requirements until `wake` unblocks them, because no worker has capacity for them."""
+    def block_request_group(self, shape: Shape) -> None:
+        """Skip all entries with these resource requirements until `unblock_fitting_groups` unblocks them, because no worker has capacity for them."""
         line = self._lines.get(shape)
         if line is not None:
             line.blocked = True
         self._ready.discard(shape)
 
-    def block_all(self) -> None:
+    def block_all_request_groups(self) -> None:
         """Block all entries."""
         for line in self._lines.values() if self._ready else ():
             line.blocked = True
         self._ready.clear()
 
-    def defer(self, shape: Shape, limited: bool = True) -> None:
-        """Block the entries with these requirements although they fit on a worker, until `wake_deferred` is called.
+    def defer_request_group(self, shape: Shape, limited: bool = True) -> None:
+        """Block the entries with these requirements although they fit on a worker, until `unblock_deferred_groups` is called.
 
         limited: a limit applies to the entries. Otherwise they are drivers whose executor needs capacity.
         """
-        self.block(shape)
+        self.block_request_group(shape)
         self._deferred[shape] = limited
 
-    def wake_deferred(self, limited: bool = True) -> None:
+    def unblock_deferred_groups(self, limited: bool = True) -> None:
         """Unblock the deferred entries. Those to which a limit applies are unblocked only if `limited` is true."""
         for shape in [shape for shape, by_limit in self._deferred.items() if limited or not by_limit]:
             del self._deferred[shape]
             self._lines[shape].blocked = False
             self._ready.add(shape)
 
-    def requests(self) -> list[Request]:
+    def distinct_queued_requests(self) -> list[Request]:
         """Return the requirements of all groups, except those of postponed entries."""
         return [shape for shape in self._lines if isinstance(shape, Request)]
 
-    def postponed_keys(self) -> list[K]:
+    def postponed_entry_keys(self) -> list[K]:
         """Return the keys of the postponed entries (see NOWHERE)."""
-        return [key for shape in self._lines if not isinstance(shape, Request) and shape[2] == NOWHERE for _, key in self.entries(shape)]
+        return [
+            key
+            for shape in self._lines
+            if not isinstance(shape, Request) and shape[2] == NOWHERE
+            for _, key in self.entries_in_group(shape)
+        ]
 
-    def count(self, shape: Shape) -> int:
+    def count_entries_in_group(self, shape: Shape) -> int:
         """Return the number of entries with these requirements."""
         return self._lines[shape].size if shape in self._lines else 0
 
-    def wake(self, cores: int, memory_mb: int, lines: Collection[str] = (), amounts: Amounts = NO_RESOURCES) -> None:
+    def unblock_fitting_groups(self, cores: int, memory_mb: int, lines: Collection[str] = (), amounts: Amounts = NO_RESOURCES) -> None:
         """Unblock the queued entries that would fit on a worker with this free capacity and these Spark versions (`lines`)."""
         for shape, line in self._lines.items():
             if line.blocked and shape[0] <= cores and shape[1] <= memory_mb and (not shape[2] or shape[2] in lines):
-                if shape in self._deferred or (len(shape) > 3 and not covers(amounts, shape[3])):
+                if shape in self._deferred or (len(shape) > 3 and not has_enough_resources(amounts, shape[3])):
                     continue
                 line.blocked = False
                 self._ready.add(shape)
 
 
-def order_workers(policy: Policy, workers: Iterable[Worker]) -> list[Worker]:
+def sort_workers_by_policy(policy: Policy, workers: Iterable[Worker]) -> list[Worker]:
     """Sort workers by spark.deploy.workerSelectionPolicy. Ties are broken by worker id, in the same direction."""
     match policy.worker_selection:
         case "CORES_FREE_ASC":
@@ -426,32 +436,32 @@ class Demand:
     needs: Needs = ()
 
     @property
-    def shape(self) -> Shape:
+    def min_executor_requirements(self) -> Shape:
         """The requirements of the smallest possible executor."""
-        return shape_of(self.unit, self.memory_mb, self.line, self.needs)
+        return build_requirements_tuple(self.cores_per_assignment, self.memory_mb, self.line, self.needs)
 
     @property
-    def unit(self) -> int:
+    def cores_per_assignment(self) -> int:
         """The number of cores assigned at a time. Partial executors are never assigned (SPARK-8881)."""
         return 1 if self.cores_per_executor is None else self.cores_per_executor
 
     @property
-    def open(self) -> bool:
+    def needs_more_executors(self) -> bool:
         """Whether the core and executor limits allow at least one more executor."""
-        return self.cores_left >= self.unit and self.executors_left > 0
+        return self.cores_left >= self.cores_per_assignment and self.executors_left > 0
 
-    def without(self, cores: int) -> Demand:
+    def subtract_one_executor(self, cores: int) -> Demand:
         """Return the demand that remains after one executor with this many cores."""
         return Demand(self.cores_left - cores, self.executors_left - 1, self.cores_per_executor, self.memory_mb, self.line, self.needs)
 
 
-def plan_executors(demand: Demand, free: Sequence[Free], spread_out: bool, amounts: Sequence[Amounts] = ()) -> list[int]:
+def plan_cores_per_worker(demand: Demand, free: Sequence[Free], spread_out: bool, amounts: Sequence[Amounts] = ()) -> list[int]:
     """Return the number of cores to assign on each worker (Master.scheduleExecutorsOnWorkers).
 
     free: the free capacity of the workers that fit at least one executor, in the order of the selection policy.
     amounts: the free custom resources of these workers, if the demand needs any.
     """
-    unit, single = demand.unit, demand.cores_per_executor is None
+    unit, single = demand.cores_per_assignment, demand.cores_per_executor is None
     budget = min(demand.cores_left, sum(cores for cores, _ in free))
     # Compute how many times `unit` cores fit on each worker. Each executor needs a fixed amount of memory, so free memory also limits the
     # count. That limit does not apply if each worker gets only one executor with all assigned cores (`single`).
@@ -459,7 +469,7 @@ def plan_executors(demand: Demand, free: Sequence[Free], spread_out: bool, amoun
         cores // unit if single or demand.memory_mb == 0 else min(cores // unit, memory // demand.memory_mb) for cores, memory in free
     ]
     if demand.needs and not single:  # Custom resources limit the number of executors, as memory does.
-        max_units = [min(most, times(has, demand.needs)) for most, has in zip(max_units, amounts, strict=True)]
+        max_units = [min(most, count_fitting_processes(has, demand.needs)) for most, has in zip(max_units, amounts, strict=True)]
     wanted = len(free) if single else sum(max_units)
     if sum(max_units) * unit <= budget and wanted <= demand.executors_left:
         # The application needs all free capacity, so every worker is filled completely.
@@ -493,7 +503,7 @@ def plan_executors(demand: Demand, free: Sequence[Free], spread_out: bool, amoun
     return assigned
 
 
-def split_executors(demand: Demand, cores: int) -> list[int]:
+def split_cores_into_executors(demand: Demand, cores: int) -> list[int]:
     """Split the cores assigned on one worker into executors, and return each executor's cores."""
     if cores <= 0:
         return []
@@ -502,6 +512,6 @@ def split_executors(demand: Demand, cores: int) -> list[int]:
     return [demand.cores_per_executor] * (cores // demand.cores_per_executor)
 
 
-def limit(value: int | None) -> int:
+def limit_or_unlimited(value: int | None) -> int:
     """Convert an optional limit to a number. None becomes Spark's Int.MaxValue."""
     return UNLIMITED if value is None else value

@@ -21,19 +21,19 @@ class Turns:
         self._started: dict[tuple[str, str], int] = {}  # the sequence number of the last start by queue and user, oldest first
         self._starts = 0
 
-    def add(self, driver: Driver) -> None:
+    def add_queued_driver(self, driver: Driver) -> None:
         """Count a driver as queued."""
         if self._policy.max_queued_per_user:
             self.queued.setdefault(user_of_driver(driver.description), set()).add(driver.id)
 
-    def discard(self, driver: Driver) -> None:
+    def remove_queued_driver(self, driver: Driver) -> None:
         """Stop counting a driver as queued."""
         if self.queued and (ids := self.queued.get(user := user_of_driver(driver.description))):
             ids.discard(driver.id)
             if not ids:
                 del self.queued[user]
 
-    def started(self, driver: Driver, queue: str) -> None:
+    def record_driver_start(self, driver: Driver, queue: str) -> None:
         """Move a driver's user behind all other users of the queue."""
         if self._policy.users_take_turns:
             self._started.pop(key := (queue, user_of_driver(driver.description)), None)
@@ -41,10 +41,10 @@ class Turns:
             if len(self._started) > REMEMBERED:
                 del self._started[next(iter(self._started))]
 
-    def rank(self, request: Request) -> int:
+    def user_turn_rank(self, request: Request) -> int:
         """Return the position of a request's user. The lowest goes first."""
         return self._started.get((request.queue, request.user or ""), 0)
 
-    def order(self, order: Order, request: Request) -> Order:
+    def sort_key_with_user_turn(self, order: Order, request: Request) -> Order:
         """Return a request's position in its queue, given its position without turns."""
-        return order if request.user is None else (order[0], self.rank(request), *order[1:])
+        return order if request.user is None else (order[0], self.user_turn_rank(request), *order[1:])

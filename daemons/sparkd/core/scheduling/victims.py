@@ -54,25 +54,25 @@ class Search:
     most_cores: int = 0  # the request has no fixed size, and takes up to this many cores
     taken: Collection[Executor] = ()  # executors that the caller is about to preempt
 
-    def plan(self, worker: Worker, made: Reservation | None = None) -> Plan | None:
+    def plan_placement_on_worker(self, worker: Worker, made: Reservation | None = None) -> Plan | None:
         """Return how the reservation gets its capacity on a worker, or None if it cannot. made: the reservation, if it exists already."""
         request, secured = self.request, self.tier is Tier.SECURED
-        free, processes = self._inspect(worker)
-        for one in takewhile(lambda other: other is not made, self.cluster.reservations.on(worker.id)):
-            left = tuple(map(sub, free, self._vector(one.request)))
+        free, processes = self._free_capacity_and_candidates(worker)
+        for one in takewhile(lambda other: other is not made, self.cluster.reservations.list_on_worker(worker.id)):
+            left = tuple(map(sub, free, self._to_resource_vector(one.request)))
             if one.tier <= self.tier:
                 free = left
             elif one.owner != self.owner and one.tier < (Tier.FREED if one.request.queue == request.queue else Tier.BORROWING):
                 if not secured:  # Only a borrower from another queue loses the capacity that it has collected.
                     return None
                 free = tuple(min(had, max(0, has)) for had, has in zip(free, left, strict=True))
-        needed, excess = self._vector(request), self._excess() if secured and processes else {}
+        needed, excess = self._to_resource_vector(request), self._preemptible_capacity_by_queue() if secured and processes else {}
         wanted, chosen = (max(request.cores, self.most_cores), *needed[1:]), []
         for process in sorted(processes, key=lambda one: one[:2], reverse=True):
             if min(map(sub, free, wanted)) >= 0:
                 break
             if not secured or max(excess[process.queue]) > 0:
-                excess[process.queue] = excess.get(process.queue, Size()).minus(Size(*process.size[:2]))
+                excess[process.queue] = excess.get(process.queue, Size()).subtract_size(Size(*process.size[:2]))
                 free = tuple(map(add, free, process.size))
                 chosen.append(process)
         if min(map(sub, free, needed)) < 0:
@@ -85,18 +85,18 @@ class Search:
         cost = sum(one.size[0] * (self.now.wall_ms - one.launched_ms + BASE_AGE_MS) for one in chosen)
         return Plan(cost, worker.id, request._replace(cores=wanted[0]), tuple(one.executor for one in chosen if secured and one.executor))
 
-    def _vector(self, request: Request) -> Vector:
+    def _to_resource_vector(self, request: Request) -> Vector:
         return (request.cores, request.memory_mb, *(dict(request.needs).get(name, 0) for name, _ in self.request.needs))
 
-    def _excess(self) -> dict[str, Size]:
+    def _preemptible_capacity_by_queue(self) -> dict[str, Size]:
         ledger = self.cluster.ledger
-        excess = {name: ledger.usage(name).excess for name in ledger.queues}
+        excess = {name: ledger.queue_usage(name).preemptible_capacity for name in ledger.queues}
         for executor in self.taken:
-            name = ledger.queue_of(self.cluster.applications[executor.app_id])
-            excess[name] = excess[name].minus(Size(executor.cores, executor.memory_mb))
+            name = ledger.effective_queue_name(self.cluster.applications[executor.app_id])
+            excess[name] = excess[name].subtract_size(Size(executor.cores, executor.memory_mb))
         return excess
 
-    def _inspect(self, worker: Worker) -> tuple[Vector, list[_Process]]:
+    def _free_capacity_and_candidates(self, worker: Worker) -> tuple[Vector, list[_Process]]:
         """Return a worker's capacity that is free or about to be free, and the processes whose capacity the reservation may count on."""
         cluster, names, secured = self.cluster, [name for name, _ in self.request.needs], self.tier is Tier.SECURED
         waiting, unused, processes = cluster.applications.get(self.owner), worker.resources_free, []
@@ -115,8 +115,10 @@ class Search:
             if application is None or executor is None or executor.preempted_for or executor in self.taken:
                 free = tuple(map(add, free, size))
             elif ref.owner not in own:
-                name = cluster.ledger.queue_of(application)
+                name = cluster.ledger.effective_queue_name(application)
                 # An unresponsive driver would miss the notification of a preemption, and would count the lost tasks as failures.
-                if not secured or (cluster.ledger.queues[name].preemptible and executor.counted and not application.silent):
+                if not secured or (
+                    cluster.ledger.queues[name].preemptible and executor.counts_toward_limits and not application.is_driver_unresponsive
+                ):
                     processes.append(_Process(any(size[2:]), executor.launched_ms, size, executor, name))
         return free, processes

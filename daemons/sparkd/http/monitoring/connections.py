@@ -12,10 +12,10 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from ...coordination.zookeeper import connect_string
-from ...coordination.zookeeper.layout import place
+from ...coordination.zookeeper.layout import parse_store_location
 from ...core.values import Json
 from ...shared import tcp_probe
-from ...util.background import in_background
+from ...util.background import run_in_daemon_thread
 from ..interfaces import MasterInterface
 
 #: A connection counts as failed only if all attempts fail. The attempts and pauses take less than TIMEOUT_S.
@@ -34,7 +34,7 @@ class Target(NamedTuple):
     port: int
 
 
-def targets(daemon: MasterInterface) -> Iterator[Target]:
+def list_probe_targets(daemon: MasterInterface) -> Iterator[Target]:
     """Yield the ports of the other masters in the election, and of the ZooKeeper servers."""
     for master in daemon.masters():
         if master.url == daemon.address().url:
@@ -45,35 +45,35 @@ def targets(daemon: MasterInterface) -> Iterator[Target]:
             yield Target("master", master.host, rest.port)
     recovery = daemon.settings.recovery
     if recovery.mode == "ZOOKEEPER" and recovery.zookeeper_url:
-        for host, port in connect_string.addresses(place(recovery.zookeeper_url, recovery.zookeeper_dir).hosts):
+        for host, port in connect_string.parse_server_addresses(parse_store_location(recovery.zookeeper_url, recovery.zookeeper_dir).hosts):
             yield Target("zookeeper", host, port)
     for host, peer_port, election_port in daemon.settings.quorum_servers:
         yield Target("zookeeper_peer", host, peer_port)
         yield Target("zookeeper_election", host, election_port)
 
 
-async def probe_all(daemon: MasterInterface) -> list[Json]:
+async def probe_all_targets(daemon: MasterInterface) -> list[Json]:
     """Return the `service`, `host`, `port` and `error` of each target. The error is empty if an attempt succeeded."""
-    selected = list(targets(daemon))
+    selected = list(list_probe_targets(daemon))
     errors = await asyncio.gather(*map(_probe_with_timeout, selected))
     return [{**target._asdict(), "error": error} for target, error in zip(selected, errors, strict=True)]
 
 
 async def _probe_with_timeout(target: Target) -> str:
     # A hanging lookup must not occupy a thread of the event loop's executor.
-    probe = asyncio.wrap_future(in_background(lambda: _probe(target)))
+    probe = asyncio.wrap_future(run_in_daemon_thread(lambda: _probe_with_retries(target)))
     try:
         return await asyncio.wait_for(asyncio.shield(probe), TIMEOUT_S)
     except TimeoutError:
         return tcp_probe.UNRESOLVED
 
 
-def _probe(target: Target) -> str:
+def _probe_with_retries(target: Target) -> str:
     error = ""
     for attempt in range(ATTEMPTS):
         if attempt:
             time.sleep(PAUSE_S)
-        error = tcp_probe.connect(target.host, target.port, ATTEMPT_TIMEOUT_S)
+        error = tcp_probe.probe_port(target.host, target.port, ATTEMPT_TIMEOUT_S)
         # Only ZooKeeper's leader listens on the peer port, and a refusal shows that the packets arrive.
         if not error or (error == tcp_probe.REFUSED and target.service == "zookeeper_peer"):
             return ""

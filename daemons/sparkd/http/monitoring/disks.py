@@ -9,9 +9,9 @@ from pathlib import Path
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 
-from ...processes.disk.scratch import roots_of
+from ...processes.disk.scratch import configured_roots
 from ...settings import MasterSettings, WorkerSettings
-from ...uploads.store import directory_of
+from ...uploads.store import uploads_directory
 
 #: Maximum seconds that /metrics waits for the disk usage. The measurement runs in a thread. On the event loop, a hung disk would stop the
 #: worker's heartbeats, and the leader would mark the worker as dead.
@@ -22,23 +22,23 @@ class Disks:
     """Caches the latest disk measurement and runs at most one measurement at a time."""
 
     def __init__(self, settings: MasterSettings | WorkerSettings) -> None:
-        self._directories = directories(settings)
+        self._directories = monitored_directories(settings)
         self._found: Sequence[tuple[Path, int, int]] = ()
         self._task: asyncio.Task[None] | None = None
 
-    async def refresh(self) -> None:
+    async def refresh_disk_usage(self) -> None:
         """Measure the disks in a thread, and wait up to PATIENCE_S for the result."""
         if self._task is None:
-            self._task = asyncio.create_task(self._measure())
+            self._task = asyncio.create_task(self._measure_in_thread())
         await asyncio.wait([self._task], timeout=PATIENCE_S)
 
-    async def _measure(self) -> None:
+    async def _measure_in_thread(self) -> None:
         try:
-            self._found = await asyncio.to_thread(space, self._directories)
+            self._found = await asyncio.to_thread(measure_disk_space, self._directories)
         finally:
             self._task = None
 
-    def metrics(self) -> Iterator[Metric]:
+    def disk_space_metrics(self) -> Iterator[Metric]:
         """Yield the size and free space of each file system in bytes."""
         size = GaugeMetricFamily(
             "sparkd_disk_size_bytes", "Size of the file system that contains a daemon's directory.", labels=("directory",)
@@ -52,16 +52,16 @@ class Disks:
         yield from (size, free)
 
 
-def directories(settings: MasterSettings | WorkerSettings) -> list[Path]:
+def monitored_directories(settings: MasterSettings | WorkerSettings) -> list[Path]:
     """Return the directories that a daemon and its processes write to."""
     if isinstance(settings, MasterSettings):
-        uploads = directory_of(settings)
+        uploads = uploads_directory(settings)
         return [settings.recovery.state_dir, uploads.parent, uploads]  # In mode FILESYSTEM, the parent is the recovery directory.
     # A worker's state directory defaults to a sibling of the work directory.
-    return [settings.work_dir, settings.state_dir or settings.work_dir.parent, *map(Path, roots_of(settings))]
+    return [settings.work_dir, settings.state_dir or settings.work_dir.parent, *map(Path, configured_roots(settings))]
 
 
-def space(wanted: Sequence[Path]) -> list[tuple[Path, int, int]]:
+def measure_disk_space(wanted: Sequence[Path]) -> list[tuple[Path, int, int]]:
     """Return (directory, total bytes, free bytes) once for each file system that holds a directory in `wanted`.
 
     Missing directories are skipped. This call can block.

@@ -16,27 +16,27 @@ from ...core.cluster import Cluster
 from ...core.states import ApplicationState, MasterStatus
 from .. import views
 from ..interfaces import MasterInterface, WorkerInterface
-from ..pacing import pacer_of
+from ..pacing import get_or_create_pacer
 from ..responses import NO_STORE
-from ..steps import single_step
+from ..steps import run_as_single_step
 
 Gauges = Mapping[str, int | str]
 #: Version of Dropwizard's JSON format.
 VERSION = "4.0.0"
 
 
-def _leading(daemon: MasterInterface) -> Cluster | None:
+def _cluster_if_leader(daemon: MasterInterface) -> Cluster | None:
     """Return the cluster state, or None on a standby."""
     return daemon.cluster() if daemon.status() is not MasterStatus.STANDBY else None
 
 
 def master_gauges(daemon: MasterInterface) -> Gauges:
     """Return the gauges of Spark's MasterSource."""
-    cluster = _leading(daemon)
+    cluster = _cluster_if_leader(daemon)
     counts = views.counts_without_drivers(cluster) if cluster is not None else views.NONE
     return {
         "master.aliveWorkers": counts.workers.get("ALIVE", 0),
-        "master.apps": sum(counts.applications.get(state.value, 0) for state in ApplicationState if not state.final),
+        "master.apps": sum(counts.applications.get(state.value, 0) for state in ApplicationState if not state.is_final),
         "master.waitingApps": counts.applications.get("WAITING", 0),
         "master.workers": sum(counts.workers.values()),
     }
@@ -44,7 +44,7 @@ def master_gauges(daemon: MasterInterface) -> Gauges:
 
 def application_gauges(daemon: MasterInterface) -> Gauges:
     """Return the gauges of Spark's ApplicationSource for all running and waiting applications."""
-    cluster, now_ms = _leading(daemon), time.time_ns() // 1_000_000
+    cluster, now_ms = _cluster_if_leader(daemon), time.time_ns() // 1_000_000
     found: dict[str, int | str] = {}
     for application in cluster.applications.values() if cluster is not None else ():
         name = f"application.{application.description.name}.{application.registered_ms}"
@@ -56,30 +56,30 @@ def application_gauges(daemon: MasterInterface) -> Gauges:
 
 def worker_gauges(daemon: WorkerInterface) -> Gauges:
     """Return the gauges of Spark's WorkerSource."""
-    used_cores, used_mb = daemon.used()
+    used_cores, used_mb = daemon.used_cores_and_memory()
     return {
         "worker.coresFree": max(0, daemon.settings.cores - used_cores),
         "worker.coresUsed": used_cores,
-        "worker.executors": sum(report.ref.kind == "executor" for report in daemon.running()),
+        "worker.executors": sum(report.ref.kind == "executor" for report in daemon.running_processes()),
         "worker.memFree_MB": max(0, daemon.settings.memory_mb - used_mb),
         "worker.memUsed_MB": used_mb,
     }
 
 
-def document(gauges: Gauges) -> str:
+def format_gauges_json(gauges: Gauges) -> str:
     """Return the gauges as a MetricsServlet JSON document. The other sections are empty, because Spark uses them only for JVM metrics."""
     body = {"version": VERSION, "gauges": {name: {"value": value} for name, value in sorted(gauges.items())}}
     return json.dumps({**body, "counters": {}, "histograms": {}, "meters": {}, "timers": {}}, separators=(",", ":"))
 
 
-def add_json(app: web.Application, paths: Iterable[str], gauges: Callable[[], Gauges]) -> None:
+def add_json_routes(app: web.Application, paths: Iterable[str], gauges: Callable[[], Gauges]) -> None:
     """Serve the JSON document at these paths, with and without a trailing slash."""
-    pacer = pacer_of(app)
+    pacer = get_or_create_pacer(app)
 
-    async def answer(_: web.Request) -> web.Response:
-        text = await pacer.run(single_step(lambda: document(gauges())), limited=False)
+    async def handle_gauges_request(_: web.Request) -> web.Response:
+        text = await pacer.run_steps(run_as_single_step(lambda: format_gauges_json(gauges())), limited=False)
         return web.Response(text=text, content_type="text/json", charset="utf-8", headers=NO_STORE)
 
     for path in dict.fromkeys(paths):
-        app.router.add_get(path, answer)
-        app.router.add_get(path + "/", answer)
+        app.router.add_get(path, handle_gauges_request)
+        app.router.add_get(path + "/", handle_gauges_request)

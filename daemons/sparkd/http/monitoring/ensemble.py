@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 from prometheus_client.core import GaugeMetricFamily, Metric
 
 from ...coordination.zookeeper import connect_string, srvr
-from ...coordination.zookeeper.layout import place
-from ...coordination.zookeeper.tls import zookeeper_context
+from ...coordination.zookeeper.layout import parse_store_location
+from ...coordination.zookeeper.tls import load_zookeeper_tls_context
 from ...settings import RecoverySettings
 
 #: Probe timeout in seconds.
@@ -33,28 +33,30 @@ class Ensemble:
 
     def __init__(self, recovery: RecoverySettings) -> None:
         in_use = recovery.mode == "ZOOKEEPER" and recovery.zookeeper_url
-        self._servers: Sequence[str] = place(recovery.zookeeper_url, recovery.zookeeper_dir).hosts.split(",") if in_use else ()
-        self._tls = zookeeper_context(recovery) if in_use else None
+        self._servers: Sequence[str] = (
+            parse_store_location(recovery.zookeeper_url, recovery.zookeeper_dir).hosts.split(",") if in_use else ()
+        )
+        self._tls = load_zookeeper_tls_context(recovery) if in_use else None
         self._responses: dict[str, srvr.Response] = {}
         self._probed_s = float("-inf")
         self._task: asyncio.Task[None] | None = None
 
-    async def refresh(self) -> None:
+    async def probe_if_stale(self) -> None:
         """Probe all servers unless the cached results are still fresh. Takes at most PATIENCE_S."""
         fresh_s = TLS_FRESH_S if self._tls else FRESH_S
         if self._servers and self._task is None and time.monotonic() - self._probed_s > fresh_s:
-            self._task = asyncio.create_task(self._probe_all())
+            self._task = asyncio.create_task(self._probe_all_servers())
         if self._task is not None:
             await asyncio.shield(self._task)
 
-    async def _probe_all(self) -> None:
+    async def _probe_all_servers(self) -> None:
         try:
-            results = await asyncio.gather(*(_probe(server, self._tls) for server in self._servers))
+            results = await asyncio.gather(*(_probe_server(server, self._tls) for server in self._servers))
             self._responses = dict(zip(self._servers, results, strict=True))
         finally:
             self._probed_s, self._task = time.monotonic(), None
 
-    def metrics(self) -> Iterator[Metric]:
+    def serving_metrics(self) -> Iterator[Metric]:
         """Yield the latest probe results. A server that does not allow the `srvr` command has no serving state."""
         serving = GaugeMetricFamily(
             "sparkd_zookeeper_serving", "1 if the ZooKeeper server is serving requests, otherwise 0.", labels=("server",)
@@ -74,6 +76,6 @@ class Ensemble:
         yield expiry
 
 
-async def _probe(server: str, tls: ssl.SSLContext | None = None) -> srvr.Response:
-    host, port = connect_string.address(server)
-    return await srvr.query(host, port, PATIENCE_S, tls)
+async def _probe_server(server: str, tls: ssl.SSLContext | None = None) -> srvr.Response:
+    host, port = connect_string.parse_server_address(server)
+    return await srvr.query_server_status(host, port, PATIENCE_S, tls)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from ...coordination.readiness import has_joined
+from ...coordination.readiness import has_joined_election
 from ...core.states import MasterStatus
 from ..interfaces import MasterInterface, WorkerInterface
 from ..responses import address_json, epoch_json, json_response
@@ -18,52 +18,57 @@ from ..responses import address_json, epoch_json, json_response
 def is_ready(daemon: MasterInterface) -> bool:
     """Return whether a master is the leader, or a standby that can take over."""
     status = daemon.status()
-    return status is MasterStatus.ALIVE or (status is MasterStatus.STANDBY and has_joined(daemon.coordination()))
+    return status is MasterStatus.ALIVE or (status is MasterStatus.STANDBY and has_joined_election(daemon.coordination_status()))
 
 
-def add_master_health(app: web.Application, daemon: MasterInterface) -> None:
+def add_master_health_routes(app: web.Application, daemon: MasterInterface) -> None:
     """Add /livez, /readyz, /leader and /standby."""
 
-    def answer(status: MasterStatus, good: bool) -> web.Response:
+    def health_response(status: MasterStatus, good: bool) -> web.Response:
         body = {
             "status": str(status),
             "epoch": epoch_json(daemon.epoch()),
             "leader": address_json(daemon.leader()),
-            "since_ms": daemon.since_ms(),
+            "since_ms": daemon.status_since_ms(),
         }
         return json_response(body, 200 if good else 503)
 
-    async def livez(_: web.Request) -> web.Response:
-        return answer(daemon.status(), True)
+    async def handle_liveness_check(_: web.Request) -> web.Response:
+        return health_response(daemon.status(), True)
 
-    async def readyz(_: web.Request) -> web.Response:
-        return answer(daemon.status(), is_ready(daemon))
+    async def handle_readiness_check(_: web.Request) -> web.Response:
+        return health_response(daemon.status(), is_ready(daemon))
 
-    async def leader(_: web.Request) -> web.Response:
+    async def handle_leader_check(_: web.Request) -> web.Response:
         status = daemon.status()
-        return answer(status, status is MasterStatus.ALIVE)
+        return health_response(status, status is MasterStatus.ALIVE)
 
-    async def standby(_: web.Request) -> web.Response:
+    async def handle_standby_check(_: web.Request) -> web.Response:
         status = daemon.status()
-        return answer(status, status is MasterStatus.STANDBY)
+        return health_response(status, status is MasterStatus.STANDBY)
 
-    for path, handler in (("/livez", livez), ("/readyz", readyz), ("/leader", leader), ("/standby", standby)):
+    for path, handler in (
+        ("/livez", handle_liveness_check),
+        ("/readyz", handle_readiness_check),
+        ("/leader", handle_leader_check),
+        ("/standby", handle_standby_check),
+    ):
         app.router.add_get(path, handler)
 
 
-def add_worker_health(app: web.Application, daemon: WorkerInterface) -> None:
+def add_worker_health_routes(app: web.Application, daemon: WorkerInterface) -> None:
     """Add /livez and /readyz."""
 
-    def answer(state: str, good: bool) -> web.Response:
+    def health_response(state: str, good: bool) -> web.Response:
         body = {"status": state, "id": daemon.worker_id(), "epoch": epoch_json(daemon.epoch()), "leader": address_json(daemon.leader())}
         return json_response(body, 200 if good else 503)
 
-    async def livez(_: web.Request) -> web.Response:
-        return answer(daemon.state(), True)
+    async def handle_liveness_check(_: web.Request) -> web.Response:
+        return health_response(daemon.state(), True)
 
-    async def readyz(_: web.Request) -> web.Response:
+    async def handle_readiness_check(_: web.Request) -> web.Response:
         state = daemon.state()
-        return answer(state, state == "ALIVE")
+        return health_response(state, state == "ALIVE")
 
-    app.router.add_get("/livez", livez)
-    app.router.add_get("/readyz", readyz)
+    app.router.add_get("/livez", handle_liveness_check)
+    app.router.add_get("/readyz", handle_readiness_check)

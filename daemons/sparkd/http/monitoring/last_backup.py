@@ -25,27 +25,27 @@ class LastBackup:
         self._started_s = time.monotonic()
         self._task: asyncio.Task[None] | None = None
 
-    async def refresh(self) -> None:
+    async def refresh_metrics(self) -> None:
         """Read the files unless an earlier read is still running, and wait up to TIMEOUT_S for the result."""
         if self._task is None or self._task.done():
-            self._task = asyncio.create_task(asyncio.to_thread(self._read))
+            self._task = asyncio.create_task(asyncio.to_thread(self._read_backup_metrics))
         await asyncio.wait([self._task], timeout=TIMEOUT_S)
 
-    def _read(self) -> None:
-        self.figures = self._read_record() | self._read_daily_backups()
+    def _read_backup_metrics(self) -> None:
+        self.figures = self._read_last_backup_record() | self._read_daily_backups()
 
     def _read_daily_backups(self) -> dict[str, float]:
         if self._backup_dir is None:
             return {}
-        age_s = backup_directory.newest_age_s(self._backup_dir, time.time())
+        age_s = backup_directory.newest_backup_age_s(self._backup_dir, time.time())
         metrics = {"daily_backup_overdue": float(backup_directory.is_overdue(age_s, time.monotonic() - self._started_s))}
         if age_s is not None:
             metrics["daily_backup_age_seconds"] = round(age_s)
         return metrics
 
-    def _read_record(self) -> dict[str, float]:
+    def _read_last_backup_record(self) -> dict[str, float]:
         try:
-            record = json.loads(files.read(self._path, FILE_LIMIT) or b"")
+            record = json.loads(files.read_with_limit(self._path, FILE_LIMIT) or b"")
             return {"backup_timestamp_seconds": float(record["time_s"]), "backup_max_age_seconds": float(record["max_age_s"])}
         except (OSError, ValueError, KeyError, TypeError, OverflowError, RecursionError):
             return {}

@@ -36,7 +36,7 @@ class SerialThreadRunner:
     def __init__(self) -> None:
         self._running: asyncio.Future[Any] | None = None
 
-    async def run(self, function: Callable[..., T], *arguments: Any) -> T:
+    async def run_in_thread(self, function: Callable[..., T], *arguments: Any) -> T:
         """Call a function in a thread after the previous call has finished. Cancelling the caller does not stop the function."""
         if self._running is not None:
             await asyncio.wait({self._running})
@@ -44,7 +44,7 @@ class SerialThreadRunner:
         return await asyncio.shield(task)
 
 
-async def report(sink: Sink, gauges: Callable[[], Gauges]) -> None:
+async def push_periodically(sink: Sink, gauges: Callable[[], Gauges]) -> None:
     """Push the gauges to a sink once per period until the task is cancelled."""
     last_error, runner = "", SerialThreadRunner()
     while True:
@@ -52,7 +52,7 @@ async def report(sink: Sink, gauges: Callable[[], Gauges]) -> None:
         found = {name: value for name, value in gauges().items() if not sink.only or re.search(sink.only, name)}
         try:
             async with asyncio.timeout(SEND_S):
-                await _send(sink, found, int(time.time()), runner)
+                await _push_to_sink(sink, found, int(time.time()), runner)
             why = ""
         except (OSError, TimeoutError, ValueError) as error:
             why = str(error) or f"no response within {SEND_S:g} s"
@@ -69,16 +69,16 @@ async def report(sink: Sink, gauges: Callable[[], Gauges]) -> None:
         last_error = why
 
 
-async def _send(sink: Sink, gauges: Gauges, now_s: int, runner: SerialThreadRunner) -> None:
+async def _push_to_sink(sink: Sink, gauges: Gauges, now_s: int, runner: SerialThreadRunner) -> None:
     """Push the gauges to a sink once. Raises OSError, ValueError."""
     match sink.kind:
         case "graphite":
-            lines = [f"{name} {value} {now_s}\n" for name, value in _numbers(sink, gauges)]
-            await (_datagrams if sink.udp else _stream)(sink, lines, runner)
+            lines = [f"{name} {value} {now_s}\n" for name, value in _numeric_gauges(sink, gauges)]
+            await (_send_over_udp if sink.udp else _send_over_tcp)(sink, lines, runner)
         case "statsd":
-            await _datagrams(sink, [f"{name}:{value}|g\n" for name, value in _numbers(sink, gauges)], runner)
+            await _send_over_udp(sink, [f"{name}:{value}|g\n" for name, value in _numeric_gauges(sink, gauges)], runner)
         case "csv":
-            await runner.run(write_csv, sink.directory, gauges, now_s)
+            await runner.run_in_thread(append_to_csv_files, sink.directory, gauges, now_s)
         case "console":
             sys.stdout.write("".join(f"{name} = {value}\n" for name, value in sorted(gauges.items())))
             sys.stdout.flush()
@@ -87,7 +87,7 @@ async def _send(sink: Sink, gauges: Gauges, now_s: int, runner: SerialThreadRunn
                 log.info("type=GAUGE, name=%s, value=%s", json.dumps(name), value)
 
 
-def _numbers(sink: Sink, gauges: Gauges) -> list[tuple[str, int]]:
+def _numeric_gauges(sink: Sink, gauges: Gauges) -> list[tuple[str, int]]:
     """Return the numeric gauges, with the sink's prefix added to each name.
 
     A gauge name can contain an application name. Characters that the sink's protocol uses as separators are replaced with hyphens.
@@ -97,8 +97,8 @@ def _numbers(sink: Sink, gauges: Gauges) -> list[tuple[str, int]]:
     return [(separators.sub("-", prefix + name), value) for name, value in sorted(gauges.items()) if isinstance(value, int)]
 
 
-async def _stream(sink: Sink, lines: list[str], runner: SerialThreadRunner) -> None:
-    writer = await _connected(await runner.run(socket.getaddrinfo, sink.host, sink.port, 0, socket.SOCK_STREAM))
+async def _send_over_tcp(sink: Sink, lines: list[str], runner: SerialThreadRunner) -> None:
+    writer = await _connect_to_first_reachable(await runner.run_in_thread(socket.getaddrinfo, sink.host, sink.port, 0, socket.SOCK_STREAM))
     try:
         writer.write("".join(lines).encode(errors="replace"))
         await writer.drain()
@@ -107,7 +107,7 @@ async def _stream(sink: Sink, lines: list[str], runner: SerialThreadRunner) -> N
     await writer.wait_closed()
 
 
-async def _connected(found: Sequence[tuple[Any, ...]]) -> asyncio.StreamWriter:
+async def _connect_to_first_reachable(found: Sequence[tuple[Any, ...]]) -> asyncio.StreamWriter:
     """Connect to the first reachable address. Raises OSError."""
     *others, last = [address[:2] for *_, address in found]
     for host, port in others:
@@ -116,8 +116,8 @@ async def _connected(found: Sequence[tuple[Any, ...]]) -> asyncio.StreamWriter:
     return (await asyncio.open_connection(*last))[1]
 
 
-async def _datagrams(sink: Sink, lines: list[str], runner: SerialThreadRunner) -> None:
-    found = await runner.run(socket.getaddrinfo, sink.host, sink.port, 0, socket.SOCK_DGRAM)
+async def _send_over_udp(sink: Sink, lines: list[str], runner: SerialThreadRunner) -> None:
+    found = await runner.run_in_thread(socket.getaddrinfo, sink.host, sink.port, 0, socket.SOCK_DGRAM)
     family, kind, protocol, _, address = found[0]
     with socket.socket(family, kind, protocol) as sender:
         sender.setblocking(False)
@@ -131,15 +131,15 @@ async def _datagrams(sink: Sink, lines: list[str], runner: SerialThreadRunner) -
             sender.sendto(pending.rstrip(b"\n"), address)
 
 
-def write_csv(directory: Path, gauges: Gauges, now_s: int) -> None:
+def append_to_csv_files(directory: Path, gauges: Gauges, now_s: int) -> None:
     """Append a line to each metric's CSV file. Raises OSError."""
     for name, value in gauges.items():
-        with (directory / f"{_file_name(name)}.csv").open("a", encoding="utf-8") as file:
+        with (directory / f"{_metric_file_name(name)}.csv").open("a", encoding="utf-8") as file:
             if file.tell() == 0:
                 file.write("t,value\n")
             file.write(f"{now_s},{value}\n")
 
 
-def _file_name(name: str) -> str:
+def _metric_file_name(name: str) -> str:
     """Return a valid file name for a metric. A metric name can contain an application name, which may be too long or contain a slash."""
     return re.sub(r"[/\0]", "_", name).encode(errors="replace")[:250].decode(errors="ignore")

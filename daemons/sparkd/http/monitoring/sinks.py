@@ -10,7 +10,7 @@ from aiohttp import web
 from ...settings import Sink, SinkKind
 from ...util.tasks import Tasks
 from . import metrics_push as metrics_sinks
-from .dropwizard import Gauges, add_json
+from .dropwizard import Gauges, add_json_routes
 
 #: Default path prefix of each metrics instance. Source: Spark's MetricsConfig and metrics.properties.template.
 _PATH_PREFIXES: Final = {"master": "/metrics/master/", "applications": "/metrics/applications/", "worker": "/metrics/"}
@@ -23,19 +23,19 @@ class Sinks:
     def __init__(self, sinks: Sequence[Sink], gauges: Mapping[str, Callable[[], Gauges]]) -> None:
         self._sinks, self._gauges = sinks, gauges
 
-    def paths(self, kind: SinkKind, instance: str = "") -> list[str]:
+    def http_paths(self, kind: SinkKind, instance: str = "") -> list[str]:
         """Return the HTTP paths for a sink kind: Spark's default paths, and any paths set in metrics.properties."""
         of = (instance,) if instance else tuple(self._gauges)
         given = [sink.path for sink in self._sinks if sink.kind == kind and sink.instance in of and sink.path]
         return list(dict.fromkeys((*(_PATH_PREFIXES[one] + _NAMES[kind] for one in of), *given)))
 
-    def add_json(self, app: web.Application) -> None:
+    def add_json_endpoints(self, app: web.Application) -> None:
         """Add the JSON endpoint of each metrics instance."""
         for instance, gauges in self._gauges.items():
-            add_json(app, self.paths("servlet", instance), gauges)
+            add_json_routes(app, self.http_paths("servlet", instance), gauges)
 
-    def start(self, tasks: Tasks) -> None:
+    def start_push_tasks(self, tasks: Tasks) -> None:
         """Start a background task for each push sink."""
         for sink in self._sinks:
             if sink.kind not in _NAMES:
-                tasks.spawn(metrics_sinks.report(sink, self._gauges[sink.instance]))
+                tasks.spawn(metrics_sinks.push_periodically(sink, self._gauges[sink.instance]))

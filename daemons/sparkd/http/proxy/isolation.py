@@ -25,7 +25,7 @@ _DROPPED = (
 _REPORTING = re.compile(r"(^|[;,])\s*report-(?:uri|to)\b[^;,]*", re.IGNORECASE)
 
 
-def confine(headers: Mapping[str, str], prefix: str, trusted: bool = False) -> list[tuple[str, str]]:
+def add_isolation_headers(headers: Mapping[str, str], prefix: str, trusted: bool = False) -> list[tuple[str, str]]:
     """Return the headers of a proxied response, with a policy that allows scripts and forms to send requests only below `prefix`.
 
     An upstream content security policy is kept, without its reporting directives. Browsers enforce both policies. A `trusted`
@@ -45,7 +45,7 @@ def confine(headers: Mapping[str, str], prefix: str, trusted: bool = False) -> l
     ]
 
 
-def stays_below(location: str, prefix: str) -> bool:
+def is_redirect_within_prefix(location: str, prefix: str) -> bool:
     """Return whether a redirect stays below `prefix`. Browsers do not apply the paths of a content security policy after a redirect."""
     path = unquote(re.split(r"[?#]", location, maxsplit=1)[0])
     if ".." in path or re.search(r"[\\\x00-\x20]", path):

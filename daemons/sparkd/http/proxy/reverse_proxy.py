@@ -27,11 +27,11 @@ from ...core.values import ApplicationDescription, WorkerInfo
 from ...util.http_headers import HOP
 from .. import scope
 from ..interfaces import MasterInterface
-from ..security.access import HISTORY_PATH, may_show_settings, required_role
+from ..security.access import HISTORY_PATH, may_be_environment_page, required_role
 from ..security.auth import Role
 from ..ui import formatting as ui_format
 from ..ui import guard as ui_guard
-from ..ui.rendering import plain, with_slash
+from ..ui.rendering import plain_text_response, redirect_to_trailing_slash
 from . import isolation, separation, upstream
 
 log = logging.getLogger(__name__)
@@ -43,7 +43,7 @@ NOT_FOUND = "There is no such worker or running application."
 PRIVATE = frozenset(("cookie", "authorization", "set-cookie"))
 
 
-def rewrite_location(location: str, target: str, prefix: str) -> str:
+def rewrite_redirect_location(location: str, target: str, prefix: str) -> str:
     """Rewrite a redirect's Location to go through the proxy.
 
     `target` is the upstream scheme://host:port. `prefix` is the proxy path, preceded by spark.ui.reverseProxyUrl if that is set.
@@ -57,25 +57,25 @@ def rewrite_location(location: str, target: str, prefix: str) -> str:
     return prefix + path
 
 
-def _on_host(web_ui: str, host: str) -> str:
+def _origin_with_host(web_ui: str, host: str) -> str:
     """Return the scheme://host:port of a web UI with its host replaced, or "" if the URL or the host is not valid."""
     try:
-        return str(URL(ui_format.origin(web_ui)).with_host(host.strip("[]")).origin())
+        return str(URL(ui_format.url_origin(web_ui)).with_host(host.strip("[]")).origin())
     except ValueError:
         return ""
 
 
-def worker_origins(info: WorkerInfo) -> list[str]:
+def worker_web_ui_origins(info: WorkerInfo) -> list[str]:
     """Return the scheme://host:port addresses of a worker's web UI, in the order in which to try them."""
-    return list(dict.fromkeys(filter(None, (_on_host(info.web_ui, info.host), ui_format.origin(info.web_ui)))))
+    return list(dict.fromkeys(filter(None, (_origin_with_host(info.web_ui, info.host), ui_format.url_origin(info.web_ui)))))
 
 
-def application_origin(description: ApplicationDescription) -> str:
+def application_web_ui_origin(description: ApplicationDescription) -> str:
     """Return the scheme://host:port of an application's web UI, or "" if it has none."""
-    return _on_host(description.web_ui, description.address.rpartition(":")[0])
+    return _origin_with_host(description.web_ui, description.address.rpartition(":")[0])
 
 
-def new_session(*traces: aiohttp.TraceConfig) -> aiohttp.ClientSession:
+def new_upstream_session(*traces: aiohttp.TraceConfig) -> aiohttp.ClientSession:
     """Return a session for requests to web UIs. It keeps no cookies and does not decompress responses."""
     # Do not limit the number of upstream connections. Long-lived event streams would use up such a limit and block other requests. The
     # master's HTTP server already limits the number of client connections.
@@ -98,36 +98,36 @@ class ReverseProxy:
         self.daemon = daemon
         self._session: aiohttp.ClientSession | None = None
 
-    def add(self, app: web.Application) -> None:
+    def add_routes(self, app: web.Application) -> None:
         """Add the proxy routes and the HTTP client session to the application."""
-        app.cleanup_ctx.append(self._connections)
-        app.router.add_get(PREFIX + "{id}", self._with_slash)
-        app.router.add_route("*", PREFIX + "{id}/{path:.*}", self.forward)
+        app.cleanup_ctx.append(self._hold_client_session)
+        app.router.add_get(PREFIX + "{id}", self._redirect_to_trailing_slash)
+        app.router.add_route("*", PREFIX + "{id}/{path:.*}", self.forward_to_web_ui)
         if self.daemon.settings.web.tls and self.daemon.settings.web.history_url:
-            app.router.add_get(HISTORY_PATH, with_slash)
-            app.router.add_route("*", HISTORY_PATH + "/{path:.*}", self.forward_history)
+            app.router.add_get(HISTORY_PATH, redirect_to_trailing_slash)
+            app.router.add_route("*", HISTORY_PATH + "/{path:.*}", self.forward_to_history_server)
 
-    async def _connections(self, _: web.Application) -> AsyncIterator[None]:
-        async with new_session() as self._session:
+    async def _hold_client_session(self, _: web.Application) -> AsyncIterator[None]:
+        async with new_upstream_session() as self._session:
             yield
 
-    async def _with_slash(self, request: web.Request) -> web.StreamResponse:
+    async def _redirect_to_trailing_slash(self, request: web.Request) -> web.StreamResponse:
         raise web.HTTPFound(f"{quote(request.match_info['id'], safe='')}/")
 
-    def target(self, owner: str) -> str:
+    def first_upstream_origin(self, owner: str) -> str:
         """Return the scheme://host:port of a worker's or application's web UI. Raises LookupError with a human-readable message."""
-        return self._targets(owner)[0]
+        return self._find_upstream_origins(owner)[0]
 
-    def _targets(self, owner: str) -> list[str]:
+    def _find_upstream_origins(self, owner: str) -> list[str]:
         """Return the addresses of a web UI in the order in which to try them. Raises LookupError."""
         cluster = self.daemon.cluster()
         if cluster is None:
             raise LookupError("This master is not the leader. Use the leader's web UI.")
         worker, application = cluster.workers.get(owner), cluster.applications.get(owner)
         if worker is not None:
-            found = worker_origins(worker.info)
+            found = worker_web_ui_origins(worker.info)
         elif application is not None:
-            found = [application_origin(application.description)]
+            found = [application_web_ui_origin(application.description)]
         else:
             raise LookupError(NOT_FOUND)
         if not any(found):
@@ -135,7 +135,7 @@ class ReverseProxy:
         return list(dict.fromkeys(filter(None, found)))
 
     @contextlib.asynccontextmanager
-    async def _send(
+    async def _send_to_first_reachable(
         self, request: web.Request, targets: Sequence[str], path: str, prefix: str, tls: ssl.SSLContext | None, app_id: str
     ) -> AsyncIterator[tuple[str, aiohttp.ClientResponse]]:
         """Send a request to the first target that accepts a connection, and yield that target and its response.
@@ -143,17 +143,19 @@ class ReverseProxy:
         With an `app_id`, the target must prove that it is that application.
         """
         assert self._session is not None  # noqa: S101 the session is created at startup
-        headers = _forwarded_headers(request.headers)
+        headers = _select_headers_to_forward(request.headers)
         if tls is not None:
             # Spark starts its links with this path unless spark.ui.proxyBase is set (org.apache.spark.ui.UIUtils.uiRoot).
             headers = {name: value for name, value in headers.items() if not name.lower().startswith(("x-forwarded-", "forwarded"))}
             headers["X-Forwarded-Context"] = urlsplit(prefix).path
-        async with new_session(separation.one_connection()) if app_id else contextlib.nullcontext(self._session) as session:
+        async with (
+            new_upstream_session(separation.single_connection_trace()) if app_id else contextlib.nullcontext(self._session) as session
+        ):
             for origin in targets:
                 try:
-                    target = origin if tls is None else await upstream.https_origin(self._session, origin)
+                    target = origin if tls is None else await upstream.discover_https_origin(self._session, origin)
                     if app_id:
-                        await separation.verify(session, target, tls, app_id)
+                        await separation.verify_application_id(session, target, tls, app_id)
                     url, body = URL(f"{target}/{path}", encoded=True), request.content if request.can_read_body else None
                     found = await session.request(request.method, url, headers=headers, data=body, allow_redirects=False, ssl=tls or True)
                     break
@@ -163,45 +165,53 @@ class ReverseProxy:
             async with found:
                 yield target, found
 
-    async def forward(self, request: web.Request) -> web.StreamResponse:
+    async def forward_to_web_ui(self, request: web.Request) -> web.StreamResponse:
         """Forward a request to the worker or application in its path, and stream the response back."""
-        owner, settings, cluster = request.match_info["id"], self.daemon.settings, scope.cluster_of(self.daemon, request)
+        owner, settings, cluster = request.match_info["id"], self.daemon.settings, scope.visible_cluster(self.daemon, request)
         is_worker = cluster is not None and owner in cluster.workers
-        if cluster is not None and not is_worker and not cluster.shows(owner):
-            return plain(404, NOT_FOUND)
+        if cluster is not None and not is_worker and not cluster.is_entity_visible(owner):
+            return plain_text_response(404, NOT_FOUND)
         try:
-            targets = self._targets(owner)
+            targets = self._find_upstream_origins(owner)
         except LookupError as error:
-            return plain(404, str(error.args[0]))
+            return plain_text_response(404, str(error.args[0]))
         path = request.rel_url.raw_path_qs.split("/", 3)[3]
-        if cluster is not None and is_worker and not scope.sees_all(request):
-            path = separation.log_path(cluster, path.partition("?")[0], request.query)
+        if cluster is not None and is_worker and not scope.may_read_all_work(request):
+            path = separation.permitted_worker_log_path(cluster, path.partition("?")[0], request.query)
             if not path or request.method not in ("GET", "HEAD"):
-                return plain(403, "A worker's web UI shows the work of all users. The role submitter can open only its own logs there.")
+                return plain_text_response(
+                    403, "A worker's web UI shows the work of all users. The role submitter can open only its own logs there."
+                )
         changes = request.method in ("GET", "HEAD") and required_role("GET", request.rel_url.raw_path, ()) is Role.OPERATOR
-        application = cluster.application(owner) if cluster is not None else None
-        if application and scope.only_manages(request, application.description.owner) and may_show_settings(request.rel_url.raw_path):
-            return plain(403, "This page may show the application's arguments and settings, which `manages` does not include.")
+        application = cluster.find_application(owner) if cluster is not None else None
+        if (
+            application
+            and scope.may_operate_but_not_change(request, application.description.owner)
+            and may_be_environment_page(request.rel_url.raw_path)
+        ):
+            return plain_text_response(
+                403, "This page may show the application's arguments and settings, which `manages` does not include."
+            )
         if settings.separate_users and changes and application:
-            return separation.confirmation(request, application.description.owner)
-        context = upstream.daemon_context if is_worker else upstream.application_context
+            return separation.kill_confirmation_page(request, application.description.owner)
+        context = upstream.daemon_tls_context if is_worker else upstream.application_tls_context
         tls, app_id = context(settings.web.tls) if settings.web.tls else None, owner if settings.separate_users and not is_worker else ""
-        return await self._relay(request, owner, targets, path, PREFIX + quote(owner, safe=""), tls, app_id)
+        return await self._relay_request(request, owner, targets, path, PREFIX + quote(owner, safe=""), tls, app_id)
 
-    async def forward_history(self, request: web.Request) -> web.StreamResponse:
+    async def forward_to_history_server(self, request: web.Request) -> web.StreamResponse:
         """Forward a request to the history server, and stream the response back."""
         settings = self.daemon.settings.web
         if settings.users_file and self.daemon.cluster() is None and self.daemon.settings.recovery.mode != "ZOOKEEPER":
             # Only with ZooKeeper does a standby read the revocations, so the leader must check the credentials.
             if leader := self.daemon.leader():
                 raise web.HTTPTemporaryRedirect(leader.web_ui + request.rel_url.raw_path_qs)
-            return plain(503, "The history server is available through the leader, and there is no leader now.")
+            return plain_text_response(503, "The history server is available through the leader, and there is no leader now.")
         url = URL(settings.history_url)
         path = f"{url.raw_path.rstrip('/')}/{request.rel_url.raw_path_qs.split('/', 2)[2]}".removeprefix("/")
-        context = upstream.daemon_context(settings.tls) if settings.tls else None
-        return await self._relay(request, "The history server", [str(url.origin())], path, HISTORY_PATH, context)
+        context = upstream.daemon_tls_context(settings.tls) if settings.tls else None
+        return await self._relay_request(request, "The history server", [str(url.origin())], path, HISTORY_PATH, context)
 
-    async def _relay(
+    async def _relay_request(
         self, request: web.Request, owner: str, targets: Sequence[str], path: str, mount: str, tls: ssl.SSLContext | None, app_id: str = ""
     ) -> web.StreamResponse:
         """Request `path` from a web UI that this master serves at `mount`. `owner` names the web UI in error messages."""
@@ -209,18 +219,20 @@ class ReverseProxy:
         public_url = settings.proxy or ""
         foreign = request.method not in ("GET", "HEAD") and ui_guard.cross_site_error(request.headers, public_url)
         if foreign:
-            return plain(403, foreign)
+            return plain_text_response(403, foreign)
         trusted = self.daemon.settings.separate_users and mount != HISTORY_PATH and not app_id  # All workers run sparkd then.
-        prefix, name = public_url + mount, ui_format.shorten(owner, 100)
+        prefix, name = public_url + mount, ui_format.truncate_with_ellipsis(owner, 100)
         answer: web.StreamResponse | None = None
         try:
-            async with self._send(request, targets, path, prefix, tls, app_id) as (target, found):
-                headers = {key: value for key, value in _forwarded_headers(found.headers).items() if key.lower() != "location"}
+            async with self._send_to_first_reachable(request, targets, path, prefix, tls, app_id) as (target, found):
+                headers = {key: value for key, value in _select_headers_to_forward(found.headers).items() if key.lower() != "location"}
                 if "Location" in found.headers:
-                    location = headers["Location"] = rewrite_location(found.headers["Location"], target, prefix)
-                    if settings.users_file and not isolation.stays_below(location, prefix):
-                        return plain(502, f"{name} sent a redirect that leaves its web UI: {ui_format.shorten(location, 200)!r}")
-                sent = isolation.confine(headers, prefix, trusted) if settings.users_file else list(headers.items())
+                    location = headers["Location"] = rewrite_redirect_location(found.headers["Location"], target, prefix)
+                    if settings.users_file and not isolation.is_redirect_within_prefix(location, prefix):
+                        return plain_text_response(
+                            502, f"{name} sent a redirect that leaves its web UI: {ui_format.truncate_with_ellipsis(location, 200)!r}"
+                        )
+                sent = isolation.add_isolation_headers(headers, prefix, trusted) if settings.users_file else list(headers.items())
                 answer = web.StreamResponse(status=found.status, reason=found.reason, headers=sent)
                 await answer.prepare(request)
                 async for chunk in found.content.iter_chunked(CHUNK):
@@ -233,14 +245,14 @@ class ReverseProxy:
                 request.protocol.force_close()
                 return answer
             if isinstance(error, separation.WrongApplication):
-                return plain(
+                return plain_text_response(
                     502, f"The web UI that {name} has registered was rejected: {error}. If the application is starting, try again."
                 )
             if isinstance(error, aiohttp.ClientConnectorCertificateError):
                 fix = "It needs a certificate for its host from the CA in spark.sparkd.web.tls.caFile."
-                return plain(502, f"{name} has an invalid certificate: {error.certificate_error}. {fix}")
-            return plain(502, f"{name} is not responding at {' or '.join(targets)}.")
+                return plain_text_response(502, f"{name} has an invalid certificate: {error.certificate_error}. {fix}")
+            return plain_text_response(502, f"{name} is not responding at {' or '.join(targets)}.")
 
 
-def _forwarded_headers(headers: Mapping[str, str]) -> dict[str, str]:
+def _select_headers_to_forward(headers: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in headers.items() if name.lower() not in HOP | PRIVATE}

@@ -12,7 +12,7 @@ from ...core.entities import Application
 from ...core.job_progress import JobProgress, parse_stages
 from ...settings import TlsFiles
 from . import separation, upstream
-from .reverse_proxy import application_origin, new_session
+from .reverse_proxy import application_web_ui_origin, new_upstream_session
 
 #: The timeout of a whole fetch in seconds. The first request is slow, because Spark then loads the status API's classes.
 TIMEOUT_S = 15.0
@@ -42,13 +42,13 @@ async def fetch_stages(tls: TlsFiles | None, application: Application, statuses:
 
 
 async def _request_stages(tls: TlsFiles | None, application: Application, statuses: Sequence[str]) -> JobProgress:
-    origin = application_origin(application.description)
-    context = upstream.application_context(tls) if tls else None
+    origin = application_web_ui_origin(application.description)
+    context = upstream.application_tls_context(tls) if tls else None
     if context is not None:
-        async with new_session() as session:
-            origin = await upstream.https_origin(session, origin)
-    async with new_session(separation.one_connection()) as session:
-        await separation.verify(session, origin, context, application.id)
+        async with new_upstream_session() as session:
+            origin = await upstream.discover_https_origin(session, origin)
+    async with new_upstream_session(separation.single_connection_trace()) as session:
+        await separation.verify_application_id(session, origin, context, application.id)
         url = f"{origin}/api/v1/applications/{quote(application.id, safe='')}/stages"
         query = [("status", status) for status in statuses]
         async with session.get(url, params=query, allow_redirects=False, ssl=context or True) as response:

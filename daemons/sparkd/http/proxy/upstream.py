@@ -13,13 +13,13 @@ from ...util.tls import client_context
 
 
 @functools.cache
-def daemon_context(tls: TlsFiles) -> ssl.SSLContext:
+def daemon_tls_context(tls: TlsFiles) -> ssl.SSLContext:
     """Return the context for workers and the history server. It presents the master's certificate."""
     return client_context(tls.ca_file, tls.key_file)
 
 
 @functools.cache
-def application_context(tls: TlsFiles) -> ssl.SSLContext:
+def application_tls_context(tls: TlsFiles) -> ssl.SSLContext:
     """Return the context for applications. With a CA file, it verifies the issuer of the certificate but not the host name.
 
     A driver may run on a laptop, whose address is unknown when the certificate is issued. Requests to applications carry no credentials.
@@ -29,7 +29,7 @@ def application_context(tls: TlsFiles) -> ssl.SSLContext:
     return context
 
 
-async def https_origin(session: aiohttp.ClientSession, origin: str) -> str:
+async def discover_https_origin(session: aiohttp.ClientSession, origin: str) -> str:
     """Return the HTTPS origin to which Spark's HTTP port redirects, or else `origin`. Raises aiohttp.ClientError, TimeoutError.
 
     Only the port is taken from the redirect, so that an application cannot direct the master to another host.

@@ -18,17 +18,17 @@ from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import Any
 
-from ...config.files import FileProblem, secret
+from ...config.files import FileProblem, read_secret
 from ...config.users import UserList
-from ...config.values import token_key
+from ...config.values import parse_token_key
 from ...core.ownership import Role as Role
 from ...core.ownership import User
 from ...core.revocations import Credential, Revocation, fingerprint, is_revoked
-from ...core.user_tokens import KID_PREFIX, user_key
+from ...core.user_tokens import KID_PREFIX, derive_user_signing_key
 from ...core.values import Json
 from ...settings import RestSettings
 from ...shared.expiry import Lifetime
-from ...util.jws import base64url, signature
+from ...util.jws import compute_signature, encode_base64url
 from ...util.jws import sign as sign
 from ...util.log_limit import LogLimit
 
@@ -74,7 +74,7 @@ class Identity:
         return self.user.manages if self.user is not None else ()
 
     @classmethod
-    def of(cls, user: User, credential: str) -> Identity:
+    def from_user(cls, user: User, credential: str) -> Identity:
         """Return the identity of a listed user, with the role in the users file."""
         return cls(user.name, user.role, credential=credential, user=user)
 
@@ -111,12 +111,12 @@ class SignedToken:
     credential: Credential
 
 
-def verify(token: str, key: bytes, now_s: float) -> None:
+def verify_token(token: str, key: bytes, now_s: float) -> None:
     """Verify a token's signature and that it is valid at Unix time `now_s`. Raises BadToken."""
-    check_time(signed_validity(token, key), now_s)
+    check_validity_period(verified_validity_period(token, key), now_s)
 
 
-def check_time(validity: Validity, now_s: float) -> None:
+def check_validity_period(validity: Validity, now_s: float) -> None:
     """Raise BadToken if `now_s` is outside the validity period."""
     if now_s >= validity.end_s:
         raise BadToken("it has expired")
@@ -124,17 +124,17 @@ def check_time(validity: Validity, now_s: float) -> None:
         raise BadToken("it is not valid yet")
 
 
-def signed_validity(token: str, key: bytes) -> Validity:
+def verified_validity_period(token: str, key: bytes) -> Validity:
     """Verify a token's signature and return its validity period. Raises BadToken."""
-    return read_token(token, key).validity
+    return verify_and_decode_token(token, key).validity
 
 
 def unverified_claims(token: str) -> dict[str, Any]:
     """Return a token's claims without verifying its signature. Raises BadToken."""
-    return _object(token[:TOKEN_LIMIT].partition(".")[2].partition(".")[0])
+    return _decode_json_segment(token[:TOKEN_LIMIT].partition(".")[2].partition(".")[0])
 
 
-def read_token(token: str, key: bytes) -> SignedToken:
+def verify_and_decode_token(token: str, key: bytes) -> SignedToken:
     """Verify a token's signature and return its content. Raises BadToken.
 
     Only HS256 is accepted, whatever algorithm the header names. The claims are parsed only after the signature is verified.
@@ -142,54 +142,54 @@ def read_token(token: str, key: bytes) -> SignedToken:
     parts = token.split(".")
     if not key or len(token) > TOKEN_LIMIT or len(parts) != 3:
         raise BadToken("not a signed token")
-    header = _object(parts[0])
+    header = _decode_json_segment(parts[0])
     if header.get("alg") != "HS256":
         raise BadToken("its algorithm is not HS256")
     if "crit" in header:
         raise BadToken("it has a crit header, which is not supported")
     try:
-        given = _decode(parts[2])
-        expected = signature(f"{parts[0]}.{parts[1]}", key)
+        given = _decode_base64url(parts[2])
+        expected = compute_signature(f"{parts[0]}.{parts[1]}", key)
     except ValueError:
         raise BadToken("not a signed token") from None
     if not hmac.compare_digest(given, expected):
         raise WrongSignature(_NOT_SIGNED)
-    claims = _object(parts[1])
-    validity = Validity(_time(claims, "nbf", float("-inf")), _time(claims, "exp", float("inf")))
+    claims = _decode_json_segment(parts[1])
+    validity = Validity(_parse_time_claim(claims, "nbf", float("-inf")), _parse_time_claim(claims, "exp", float("inf")))
     token_id, issued = claims.get("jti"), claims.get("iat")
     if not isinstance(token_id, str) or not 0 < len(token_id) <= NAME_LIMIT or not token_id.isprintable():
         token_id = fingerprint(given)
-    identity = _identity(claims, token_id)
+    identity = _identity_from_claims(claims, token_id)
     issued_ms = issued * 1000 if isinstance(issued, int | float) else None
     return SignedToken(validity, identity, Credential("token", token_id, identity.name, issued_ms, fingerprint(key)))
 
 
-def read_listed(token: str, key: bytes, listed: UserList) -> SignedToken:
+def verify_token_against_users(token: str, key: bytes, listed: UserList) -> SignedToken:
     """Verify a user's token or a plain token, and return its content with the user's current role. Raises BadToken."""
-    kid = _object(token[:TOKEN_LIMIT].partition(".")[0]).get("kid")
+    kid = _decode_json_segment(token[:TOKEN_LIMIT].partition(".")[0]).get("kid")
     if not isinstance(kid, str) or not kid.startswith(KID_PREFIX):
-        found = read_token(token, key)
+        found = verify_and_decode_token(token, key)
         if unverified_claims(token).get("role") == Role.SUBMITTER:
             raise BadToken("only the token of a listed user can have the role submitter")
-        if (name := listed.stored_name(found.identity.name)) in listed.removed:
+        if (name := listed.canonical_user_name(found.identity.name)) in listed.removed:
             raise BadToken("its user was removed")
         if (user := listed.users.get(name)) and (user.secret or user.salt):  # No change of the user would affect this token.
             raise BadToken(f"it was not issued for the listed user {name}; get a new client bundle, or run `sparkd token` on a master")
-        return replace(found, credential=replace(found.credential, exact=listed.is_ambiguous(name)))
+        return replace(found, credential=replace(found.credential, exact=listed.is_ambiguous_name(name)))
     user = listed.users.get(kid.removeprefix(KID_PREFIX))
     if user is None or not key:
         raise WrongSignature(_NOT_SIGNED)  # The response must not reveal which users exist.
-    found = read_token(token, user_key(key, user))
-    identity = Identity.of(user, found.identity.credential)
+    found = verify_and_decode_token(token, derive_user_signing_key(key, user))
+    identity = Identity.from_user(user, found.identity.credential)
     if found.identity.role is Role.VIEWER:
         if user.role is Role.SUBMITTER:  # A viewer reads the work of all users.
             raise BadToken("it is a viewer's token, and its user is a submitter")
         identity = replace(identity, role=Role.VIEWER, metrics_only=found.identity.metrics_only)
-    credential = replace(found.credential, subject=user.name, key_id=fingerprint(key), exact=listed.is_ambiguous(user.name))
+    credential = replace(found.credential, subject=user.name, key_id=fingerprint(key), exact=listed.is_ambiguous_name(user.name))
     return SignedToken(found.validity, identity, credential)
 
 
-def _identity(claims: Mapping[str, Json], token_id: str) -> Identity:
+def _identity_from_claims(claims: Mapping[str, Json], token_id: str) -> Identity:
     """Return the identity in a token's claims. Only the role "viewer" restricts a token.
 
     A token that was issued for Spark's JWSFilter may have no role claim, or a role claim with another meaning. Its role is operator.
@@ -200,7 +200,7 @@ def _identity(claims: Mapping[str, Json], token_id: str) -> Identity:
     return Identity(name if isinstance(name, str) and name.isprintable() else "", role, metrics_only, f"token:{token_id}")
 
 
-def _time(claims: Mapping[str, Json], name: str, otherwise: float) -> float:
+def _parse_time_claim(claims: Mapping[str, Json], name: str, otherwise: float) -> float:
     found = claims.get(name)
     if found is None:
         return otherwise
@@ -209,20 +209,20 @@ def _time(claims: Mapping[str, Json], name: str, otherwise: float) -> float:
     return float(found)
 
 
-def _decode(text: str) -> bytes:
+def _decode_base64url(text: str) -> bytes:
     """Decode canonical, unpadded base64url. Raises ValueError."""
     try:
         data = base64.b64decode(text + "=" * (-len(text) % 4), altchars=b"-_", validate=True)
     except binascii.Error as error:
         raise ValueError("not base64url") from error
-    if base64url(data) != text:  # Encoding again detects non-canonical input: padding, '+', '/' and nonzero trailing bits.
+    if encode_base64url(data) != text:  # Encoding again detects non-canonical input: padding, '+', '/' and nonzero trailing bits.
         raise ValueError("not base64url")
     return data
 
 
-def _object(part: str) -> dict[str, Any]:
+def _decode_json_segment(part: str) -> dict[str, Any]:
     try:
-        found = json.loads(_decode(part))
+        found = json.loads(_decode_base64url(part))
     except (ValueError, RecursionError):
         raise BadToken("not a signed token") from None
     if not isinstance(found, dict):
@@ -230,7 +230,7 @@ def _object(part: str) -> dict[str, Any]:
     return found
 
 
-def _address(remote: str) -> IPv4Address | IPv6Address | None:
+def _parse_ip_address(remote: str) -> IPv4Address | IPv6Address | None:
     """Parse a peer's IP address and unwrap IPv4-mapped addresses. Return None if it is invalid."""
     try:
         address = ip_address(remote.partition("%")[0])
@@ -243,7 +243,7 @@ def _address(remote: str) -> IPv4Address | IPv6Address | None:
 
 def worker_metrics_token(cluster_secret: bytes) -> str:
     """Return the bearer token for the workers' metrics. It comes from the cluster secret, because workers must not have the signing key."""
-    return base64url(hmac.digest(cluster_secret, b"worker metrics", "sha256"))
+    return encode_base64url(hmac.digest(cluster_secret, b"worker metrics", "sha256"))
 
 
 def parse_keys_file(text: str) -> Iterator[tuple[bytes, float]]:
@@ -251,7 +251,7 @@ def parse_keys_file(text: str) -> Iterator[tuple[bytes, float]]:
     for line in text.splitlines():
         key, _, end = line.strip().partition(" ")
         if key:
-            yield token_key(key), float(end) if end else float("inf")
+            yield parse_token_key(key), float(end) if end else float("inf")
 
 
 def _warn_of_old_key(remote: str | None, end_s: float) -> None:
@@ -265,7 +265,7 @@ def _expires_soon(token: SignedToken, now_s: float) -> bool:
     if issued_ms is None or not 0 <= issued_ms <= now_s * 1000:
         return False
     lifetime = Lifetime(issued_ms / 1000, token.validity.end_s)
-    return lifetime.is_long and lifetime.ends_soon(now_s)
+    return lifetime.is_long_lived and lifetime.expires_soon(now_s)
 
 
 def _warn_of_expiry(subject: str, end_s: float) -> None:
@@ -295,55 +295,55 @@ class Authenticator:
         self._wall_s = wall_s
         self._key_expiry_s = key_expiry_s
         # Clients reuse tokens, so the signature check is cached. Expiry and revocation are checked on every request.
-        self._cached = functools.lru_cache(KNOWN_TOKENS)(self._find_key)
-        self._allowed = functools.lru_cache(KNOWN_ADDRESSES)(self._find_allowed)
+        self._cached = functools.lru_cache(KNOWN_TOKENS)(self._verify_with_any_key)
+        self._allowed = functools.lru_cache(KNOWN_ADDRESSES)(self._is_in_allowed_network)
         self._warn_once = functools.lru_cache(KNOWN_ADDRESSES)(_warn_of_old_key)
         self._warn_of_expiry_once = functools.lru_cache(KNOWN_TOKENS)(_warn_of_expiry)
         self._log_limit = LogLimit("rest_keys_unreadable")
         self.old_key_requests = 0
 
-    def read(self, token: str) -> SignedToken:
+    def decode_verified_token(self, token: str) -> SignedToken:
         """Return the content of a token that one of the keys has signed. Raises BadToken."""
-        return self._signed(token)[0]
+        return self._verify_token_cached(token)[0]
 
-    def key_ids(self) -> tuple[str, ...]:
+    def signing_key_ids(self) -> tuple[str, ...]:
         """Return the ids of all signing keys."""
-        return tuple(dict.fromkeys(map(fingerprint, (self._settings.token_key, *(key for key, _ in self._further_keys())))))
+        return tuple(dict.fromkeys(map(fingerprint, (self._settings.token_key, *(key for key, _ in self._read_additional_keys())))))
 
-    def _signed(self, token: str) -> tuple[SignedToken, float]:
+    def _verify_token_cached(self, token: str) -> tuple[SignedToken, float]:
         if self._listed is not None and (users := self._listed()) is not self._users:
             self._users = users
             self._cached.cache_clear()
         return self._cached(token)
 
-    def _find_key(self, token: str) -> tuple[SignedToken, float]:
+    def _verify_with_any_key(self, token: str) -> tuple[SignedToken, float]:
         """Return a token's content, and the expiry time of its signing key in Unix seconds. Raises BadToken."""
         try:
-            return read_listed(token, self._settings.token_key, self._users), float("inf")
+            return verify_token_against_users(token, self._settings.token_key, self._users), float("inf")
         except WrongSignature:
-            for key, end_s in self._further_keys():
+            for key, end_s in self._read_additional_keys():
                 with contextlib.suppress(WrongSignature):
-                    return read_listed(token, key, self._users), end_s
+                    return verify_token_against_users(token, key, self._users), end_s
             raise
 
-    def _further_keys(self) -> list[tuple[bytes, float]]:
+    def _read_additional_keys(self) -> list[tuple[bytes, float]]:
         path = self._settings.token_keys_file
         try:
-            return list(parse_keys_file(secret(path).decode("ascii"))) if path is not None and path.exists() else []
+            return list(parse_keys_file(read_secret(path).decode("ascii"))) if path is not None and path.exists() else []
         except ValueError:  # Do not log the exception message, because it may contain a key.
             why = "each line must be a key, optionally followed by its expiry time"
         except (FileProblem, OSError) as error:
             why = str(error)
-        if self._log_limit.admit():
+        if self._log_limit.allow_log_line():
             log.error("event=rest_keys_unreadable file=%s why=%s", path, why)
         return []
 
-    def check(self, remote: str | None, headers: Mapping[str, str]) -> Rejection | None:
+    def find_rejection(self, remote: str | None, headers: Mapping[str, str]) -> Rejection | None:
         """Return the reason to reject a request, or None if its client is authenticated."""
-        found = self.identify(remote, headers)
+        found = self.identify_client(remote, headers)
         return found if isinstance(found, Rejection) else None
 
-    def identify(self, remote: str | None, headers: Mapping[str, str], allowlist: bool = True) -> Identity | Rejection:
+    def identify_client(self, remote: str | None, headers: Mapping[str, str], allowlist: bool = True) -> Identity | Rejection:
         """Return the client's identity, or the reason to reject the request. Without `allowlist`, the source address is ignored.
 
         A request from a browser (one with an Origin header) needs a token even if its address is on the allowlist. Without this rule, any
@@ -355,12 +355,12 @@ class Authenticator:
         if key and scheme.lower() == "bearer":
             identity = None
             try:
-                signed, key_end_s = self._signed(token)
+                signed, key_end_s = self._verify_token_cached(token)
                 key_end_s = min(key_end_s, self._key_expiry_s(signed.credential.key_id))
                 identity = signed.identity
                 if self._wall_s() >= key_end_s:
                     raise BadToken("its signing key was rotated; copy the new key from a cluster host")
-                check_time(signed.validity, self._wall_s())
+                check_validity_period(signed.validity, self._wall_s())
                 if is_revoked(self._revoked(), signed.credential):
                     raise BadToken("it was revoked")
             except BadToken as error:
@@ -372,7 +372,7 @@ class Authenticator:
             if _expires_soon(signed, self._wall_s()):
                 self._warn_of_expiry_once(identity.name, signed.validity.end_s)
             return identity
-        if allowlist and (self._settings.open_to_all or self.allowed(remote)):
+        if allowlist and (self._settings.open_to_all or self.is_allowlisted(remote)):
             if "Origin" in headers:
                 return Rejection(403, "A request from a web page requires a bearer token.")
             return ANONYMOUS
@@ -382,12 +382,12 @@ class Authenticator:
             return Rejection(401, "Authorization header is missing. Send a bearer token, or connect from an allowlisted address.")
         return Rejection(403, f"{remote} is not an allowlisted address, and no token key is configured.")
 
-    def allowed(self, remote: str | None) -> bool:
+    def is_allowlisted(self, remote: str | None) -> bool:
         """Return whether the address is on the allowlist."""
         return self._allowed(remote or "")
 
-    def _find_allowed(self, remote: str) -> bool:
-        address = _address(remote)
+    def _is_in_allowed_network(self, remote: str) -> bool:
+        address = _parse_ip_address(remote)
         if address is None:
             return False
         return any(address.version == network.version and address in network for network in self._settings.allowed)

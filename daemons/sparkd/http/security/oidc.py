@@ -60,7 +60,7 @@ def verified_claims(token: str, keys: Sequence[jwt.PyJWK], settings: OidcSetting
     raise WrongSignature("no known key of the provider has signed it" if keys else "the provider's keys could not be downloaded")
 
 
-def name_in(claims: Mapping[str, Any], claim: str) -> str:
+def read_name_claim(claims: Mapping[str, Any], claim: str) -> str:
     """Return the user's name at the provider. Raises BadToken."""
     name = claims.get(claim)
     if not isinstance(name, str) or not 0 < len(name) <= NAME_LIMIT - len(UNLISTED) or not name.isprintable():
@@ -74,7 +74,7 @@ def name_in(claims: Mapping[str, Any], claim: str) -> str:
     return name
 
 
-def groups_in(claims: Mapping[str, Any], claim: str) -> object:
+def read_groups_claim(claims: Mapping[str, Any], claim: str) -> object:
     """Return the claim with this name, or else the nested claim at this path, such as realm_access.roles, or else None."""
     found: object = claims
     for key in [claim] if claim in claims else claim.split("."):
@@ -82,17 +82,17 @@ def groups_in(claims: Mapping[str, Any], claim: str) -> object:
     return found
 
 
-def select_user(name: str, groups: object, users: UserList, settings: OidcSettings) -> Identity:
+def map_to_cluster_identity(name: str, groups: object, users: UserList, settings: OidcSettings) -> Identity:
     """Return the identity in the cluster of one of the provider's users. Raises BadToken."""
     cause = f"its claim {settings.name_claim} is {name}"
     if settings.name_claim != OPAQUE_CLAIM:
-        name = users.stored_name(name)
-        if users.is_ambiguous(name) and name not in users.spellings(name):
+        name = users.canonical_user_name(name)
+        if users.is_ambiguous_name(name) and name not in users.find_case_variants(name):
             raise BadToken(f"{cause}, which matches several users except for its case; list the address only once")
     if name in RESERVED or name in users.removed:
         raise BadToken(f"{cause}, which is a built-in or removed user; to admit a removed user, list {name} in spark_web_users again")
     if user := users.users.get(name):
-        return Identity.of(user, "")
+        return Identity.from_user(user, "")
     own = groups if isinstance(groups, list) else [groups]
     for role, allowed in ((Role.OPERATOR, settings.operator_groups), (Role.VIEWER, settings.viewer_groups)):
         if any(group in allowed for group in own):
@@ -101,7 +101,7 @@ def select_user(name: str, groups: object, users: UserList, settings: OidcSettin
     raise BadToken(f"{cause}, which is not a listed user, and its claim {settings.groups_claim} {lack}")
 
 
-def _provider_token(authorization: str) -> str | None:
+def _extract_provider_token(authorization: str) -> str | None:
     """Return the bearer token in an Authorization header if its algorithm is asymmetric. The cluster's own tokens use HS256."""
     scheme, _, token = authorization.partition(" ")
     if scheme.lower() == "bearer":  # The server limits the size of a header.
@@ -118,33 +118,33 @@ class SingleSignOn:
     ) -> None:
         self._settings, self._keys, self._users, self._revoked = settings, keys, users, revoked
 
-    def before(self, local: Authenticate) -> Authenticate:
+    def wrap_authenticator(self, local: Authenticate) -> Authenticate:
         """Return a function that authenticates the provider's tokens, and passes all other requests to `local`."""
 
         async def authenticate(request: web.Request) -> Identity | Rejection:
-            token = _provider_token(request.headers.get("Authorization", ""))
+            token = _extract_provider_token(request.headers.get("Authorization", ""))
             try:
-                return await (local(request) if token is None else self._identify(token))
+                return await (local(request) if token is None else self._identify_from_token(token))
             except BadToken as error:
-                audit.record("login", audit.current().user, "rejected", str(error))
+                audit.record("login", audit.current_actor().user, "rejected", str(error))
                 return Rejection(403, f"The single sign-on token was rejected: {error}.")
 
         return authenticate
 
-    async def _identify(self, token: str) -> Identity:
+    async def _identify_from_token(self, token: str) -> Identity:
         try:
             claims = verified_claims(token, self._keys.keys, self._settings)
         except WrongSignature:  # The provider may have rotated its keys.
-            await self._keys.refresh()
+            await self._keys.refresh_keys()
             claims = verified_claims(token, self._keys.keys, self._settings)
         # The id omits the signature, because any holder of an ECDSA token can compute a second valid signature.
         token_id = f"oidc-{fingerprint(token.rpartition('.')[0].encode())}"
-        name, actor = name_in(claims, self._settings.name_claim), audit.current()
+        name, actor = read_name_claim(claims, self._settings.name_claim), audit.current_actor()
         actor.user, actor.credential = UNLISTED + name, f"token:{token_id}"  # The audit log then also names a user who is denied.
         users, claim = self._users(), self._settings.name_claim
-        exact = claim == OPAQUE_CLAIM or users.is_ambiguous(name)
+        exact = claim == OPAQUE_CLAIM or users.is_ambiguous_name(name)
         for subject in (name, UNLISTED + name):
             if is_revoked(self._revoked(), Credential("token", token_id, subject, float(claims["iat"]) * 1000, "", exact)):
                 raise BadToken(f"it was revoked, by its id or by its claim {claim} ({name})")
-        identity = select_user(name, groups_in(claims, self._settings.groups_claim), users, self._settings)
+        identity = map_to_cluster_identity(name, read_groups_claim(claims, self._settings.groups_claim), users, self._settings)
         return replace(identity, credential=actor.credential, single_sign_on=True)

@@ -20,7 +20,7 @@ import jwt
 from ...coordination import files
 from ...settings import OidcSettings
 from ...util.tasks import Tasks
-from ...util.tls import client_context, system_context
+from ...util.tls import client_context, system_ca_context
 
 log = logging.getLogger(__name__)
 
@@ -35,7 +35,7 @@ TIMEOUT_S = 5.0
 REFRESH_S, MIN_INTERVAL_S = 300.0, 30.0
 
 
-def signing_keys(key_set: Any) -> list[jwt.PyJWK]:
+def parse_signing_keys(key_set: Any) -> list[jwt.PyJWK]:
     """Return the public signing keys in a JWK set, and skip all other entries. Raises ValueError if the value is not a JWK set."""
     if not isinstance(key_set, dict) or not isinstance(key_set.get("keys"), list):
         raise ValueError("the key document has no list of keys")
@@ -47,7 +47,7 @@ def signing_keys(key_set: Any) -> list[jwt.PyJWK]:
     return [key for key in found if key.algorithm_name in ALGORITHMS][:KEY_LIMIT]
 
 
-async def _download(session: aiohttp.ClientSession, url: object) -> dict[str, Any]:
+async def _download_json(session: aiohttp.ClientSession, url: object) -> dict[str, Any]:
     """Return the JSON object at an HTTPS URL. Raises ValueError or aiohttp.ClientError."""
     if not isinstance(url, str) or not url.startswith("https://"):
         raise ValueError(f"{url!r} is not an HTTPS URL")
@@ -74,46 +74,46 @@ class ProviderKeys:
         self._next_s = float("-inf")
         self._saved = b""
         try:
-            self._saved = files.read(self._path, 8 * DOCUMENT_LIMIT) or b"{}"
+            self._saved = files.read_with_limit(self._path, 8 * DOCUMENT_LIMIT) or b"{}"
             if (key_set := json.loads(self._saved).get(settings.issuer)) is not None:
-                self.keys = signing_keys(key_set)
+                self.keys = parse_signing_keys(key_set)
         except (OSError, ValueError, AttributeError) as error:
             log.error("event=oidc_keys_unreadable file=%s why=%s", self._path, json.dumps(str(error)))
 
-    async def keep_current(self) -> None:
+    async def refresh_periodically(self) -> None:
         """Download the keys now, and then every REFRESH_S seconds."""
         while True:
-            await self.refresh()
+            await self.refresh_keys()
             await asyncio.sleep(REFRESH_S)
 
-    async def refresh(self) -> None:
+    async def refresh_keys(self) -> None:
         """Wait for a download of the keys. Any client can cause this call, so it starts at most one download in MIN_INTERVAL_S seconds."""
         if self._updating is None or (self._updating.done() and self._clock() >= self._next_s):
             self._next_s = self._clock() + MIN_INTERVAL_S
-            self._updating = self._tasks.spawn(self._update())
+            self._updating = self._tasks.spawn(self._download_and_save_keys())
         await asyncio.wait([self._updating])
 
-    async def _update(self) -> None:
+    async def _download_and_save_keys(self) -> None:
         issuer, ca_file = self._settings.issuer, self._settings.ca_file
         try:
-            context = await (asyncio.to_thread(client_context, ca_file) if ca_file else asyncio.to_thread(system_context))
+            context = await (asyncio.to_thread(client_context, ca_file) if ca_file else asyncio.to_thread(system_ca_context))
             connector = aiohttp.TCPConnector(ssl=context)
             session = aiohttp.ClientSession(connector=connector, auto_decompress=False, trust_env=True)
             async with session, asyncio.timeout(TIMEOUT_S):
-                discovery = await _download(session, f"{issuer.rstrip('/')}/.well-known/openid-configuration")
+                discovery = await _download_json(session, f"{issuer.rstrip('/')}/.well-known/openid-configuration")
                 if discovery.get("issuer") != issuer:
                     raise ValueError(f"the provider's issuer is {discovery.get('issuer')!r}; set spark.sparkd.oidc.issuer to that value")
-                key_set = await _download(session, discovery.get("jwks_uri"))
-            self.keys = await asyncio.to_thread(signing_keys, key_set)
-            await asyncio.to_thread(self._save, key_set)
+                key_set = await _download_json(session, discovery.get("jwks_uri"))
+            self.keys = await asyncio.to_thread(parse_signing_keys, key_set)
+            await asyncio.to_thread(self._save_key_set, key_set)
         except (aiohttp.ClientError, OSError, ValueError, RecursionError) as error:
             why = json.dumps(str(error)[:500] or f"no response within {TIMEOUT_S:g} s")
             log.warning(
                 "event=oidc_keys_not_updated issuer=%s ca_file=%s known_keys=%d why=%s", issuer, ca_file or "system", len(self.keys), why
             )
 
-    def _save(self, key_set: dict[str, Any]) -> None:
+    def _save_key_set(self, key_set: dict[str, Any]) -> None:
         if (data := json.dumps({self._settings.issuer: key_set}).encode()) != self._saved:
             self._path.parent.mkdir(parents=True, exist_ok=True)
-            files.replace(self._path, data)
+            files.replace_atomically(self._path, data)
             self._saved = data

@@ -16,7 +16,7 @@ FIELDS = frozenset(("token", "id", "subject"))
 _TOKEN = re.compile(r"eyJ[\w-]+\.eyJ")
 
 
-def requested(
+def parse_revocation_request(
     body: Mapping[str, Json], gate: Authenticator, by: str, now_ms: int, *, single_sign_on: bool = False
 ) -> tuple[Revocation, dict[str, Json]]:
     """Return the revocation that a request's body describes, and the response. Raises BadBody."""
@@ -31,8 +31,8 @@ def requested(
     if field == "subject":
         if value == SHARED_SUBJECT:
             raise BadBody(400, f"Clients that have the signing key create the tokens of {value} themselves. Rotate the key instead.")
-        message = _subject_message(value, single_sign_on)
-        return Revocation("subject", value, now_ms, by, keys=gate.key_ids()), {"message": message, "subject": value, "role": None}
+        message = _subject_revoked_message(value, single_sign_on)
+        return Revocation("subject", value, now_ms, by, keys=gate.signing_key_ids()), {"message": message, "subject": value, "role": None}
     if field == "id":
         if value.endswith(("...", "…")):
             raise BadBody(400, f"id: {value} is abbreviated. Nothing was revoked. Give the whole id.")
@@ -42,7 +42,7 @@ def requested(
         until_ms = now_ms + SESSION_S * 1000 if kind == "session" else 0
         return Revocation(kind, name, now_ms, by, until_ms), {"message": message, "subject": None, "role": None}
     try:
-        token = gate.read(value)
+        token = gate.decode_verified_token(value)
     except BadToken as error:
         raise BadBody(400, f"Nothing was revoked, because this is not a token of this cluster: {error}.") from None
     until_ms = int(token.validity.end_s * 1000) + 1 if 0 < token.validity.end_s < 2**40 else 0
@@ -51,7 +51,7 @@ def requested(
     return Revocation("token", token.credential.id, now_ms, by, until_ms), {"message": message, "subject": name, "role": role}
 
 
-def _subject_message(subject: str, single_sign_on: bool) -> str:
+def _subject_revoked_message(subject: str, single_sign_on: bool) -> str:
     note = "A password stays valid until you change or remove the login."
     if not single_sign_on:
         return f"Revoked all current tokens and browser sessions of {subject}. {note}"

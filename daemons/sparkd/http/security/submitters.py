@@ -9,15 +9,15 @@ from collections.abc import Collection
 
 from aiohttp import web
 
-from ...core.ownership import may_read_history
+from ...core.ownership import may_open_history_server
 from .auth import Identity
 
 
-def _routes(prefix: str, **paths: str) -> frozenset[tuple[str, str]]:
+def _build_route_set(prefix: str, **paths: str) -> frozenset[tuple[str, str]]:
     return frozenset((method, prefix + path) for method, listed in paths.items() for path in listed.split())
 
 
-WEB = _routes(
+WEB = _build_route_set(
     "",
     GET="""/ /app /app/ /driver /driver/ /schedule /schedule/ /live /static/{name} /proxy/{id} /proxy/{id}/{path}
         /logs /logs/ /logs/part /logs/raw /logs/download
@@ -25,7 +25,7 @@ WEB = _routes(
     POST="""/app/kill /app/kill/ /driver/kill /driver/kill/ /proxy/{id}/{path}
         /schedule/{name}/run /schedule/{name}/pause /schedule/{name}/resume""",
 )
-REST = _routes("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") | _routes(
+REST = _build_route_set("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") | _build_route_set(
     "/sparkd/v1/",
     GET="""jobs drivers drivers/{id} drivers/{id}/files applications workers explain/{id} logs/{id} progress uploads defaults leader state
         schedules schedules/{name}""",
@@ -34,10 +34,10 @@ REST = _routes("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") |
     PUT="uploads/{digest} schedules/{name}",
     DELETE="schedules/{name}",
 )
-_HISTORY = _routes("/history-server", GET="/{path}") | {("GET", "/history-server")}
+_HISTORY = _build_route_set("/history-server", GET="/{path}") | {("GET", "/history-server")}
 
 
-def denial(request: web.Request, client: Identity, opened: Collection[tuple[str, str]]) -> str:
+def denial_reason(request: web.Request, client: Identity, opened: Collection[tuple[str, str]]) -> str:
     """Return why a submitter may not send this request, or "". `opened` is empty on a cluster without separate users."""
     if not opened:
         return "The role submitter needs spark_separate_users (spark.sparkd.separateUsers)."
@@ -45,5 +45,5 @@ def denial(request: web.Request, client: Identity, opened: Collection[tuple[str,
     route = "GET" if request.method == "HEAD" else request.method, resource.canonical if resource is not None else ""
     if route in _HISTORY:
         why = f"The history server shows the work of all users. {client.name} needs the grant history in spark_web_users."
-        return "" if may_read_history(client, client.user) else why
+        return "" if may_open_history_server(client, client.user) else why
     return "" if route in opened else f"This request is not available to {client.name}, who has the role {client.role}."

@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from urllib.parse import urlencode
 
 from ...core.cluster import Cluster
-from ...core.crash_loop import in_crash_loop
+from ...core.crash_loop import is_in_crash_loop
 from ...core.entities import Driver, Worker
-from ...core.expected_workers import ListedWorker, in_service, missing_hosts
+from ...core.expected_workers import ListedWorker, missing_hosts, select_in_service_workers
 from ...core.features import BACKFILLS
 from ...core.states import DriverState, WorkerState
 from ...core.values import SCHEDULE_VARIABLE
 from ...schedules.status import Run, Status
 from ..jobs import Job, JobList
-from ..steps import Budget, Steps, convert
+from ..steps import Budget, Steps, map_in_steps
 from . import formatting as ui_format
 from . import schedule_views
 from .failure_causes import CAUSE_LENGTH, Cause, FailureCauses
@@ -58,53 +58,57 @@ class Group:
     more_link: str
 
 
-def find_job_groups(cluster: Cluster, jobs: JobList, schedules: Sequence[Status], causes: FailureCauses, now_ms: int) -> Steps[list[Group]]:
+def group_jobs_needing_attention(
+    cluster: Cluster, jobs: JobList, schedules: Sequence[Status], causes: FailureCauses, now_ms: int
+) -> Steps[list[Group]]:
     """Return the groups of schedules and jobs that have rows."""
-    troubled = [status for status in schedules if is_troubled(status, now_ms)]
-    troubled.sort(key=lambda status: schedule_views.time_ms(status.failures[-1]) if status.failures else now_ms, reverse=True)
-    schedule_items = [_schedule_item(cluster, status, causes, now_ms) for status in troubled[:ROWS_PER_KIND]]
+    troubled = [status for status in schedules if schedule_needs_attention(status, now_ms)]
+    troubled.sort(key=lambda status: schedule_views.scheduled_time_ms(status.failures[-1]) if status.failures else now_ms, reverse=True)
+    schedule_items = [_build_schedule_item(cluster, status, causes, now_ms) for status in troubled[:ROWS_PER_KIND]]
     yield
-    failed = yield from _recent_failures(cluster, jobs.completed, now_ms)
-    failed_items = [_failure_item(same_name, causes) for same_name in failed[:ROWS_PER_KIND]]
-    stuck = yield from _stuck_jobs(cluster, jobs, now_ms)
+    failed = yield from _group_recent_failures(cluster, jobs.completed, now_ms)
+    failed_items = [_build_failed_job_item(same_name, causes) for same_name in failed[:ROWS_PER_KIND]]
+    stuck = yield from _find_stuck_jobs(cluster, jobs, now_ms)
     groups = [
-        _group(schedule_items, len(troubled), "More schedules", "./#schedules"),
-        _group(failed_items, len(failed), "More failed jobs", "./?state=FAILED"),
-        _group(stuck, len(stuck), "More jobs that cannot run", "./#drivers" if jobs.running else "./#queue"),
+        _build_item_group(schedule_items, len(troubled), "More schedules", "./#schedules"),
+        _build_item_group(failed_items, len(failed), "More failed jobs", "./?state=FAILED"),
+        _build_item_group(stuck, len(stuck), "More jobs that cannot run", "./#drivers" if jobs.running else "./#queue"),
     ]
     return [group for group in groups if group.items]
 
 
-def _group(items: Sequence[Item], count: int, more_text: str, more_link: str) -> Group:
+def _build_item_group(items: Sequence[Item], count: int, more_text: str, more_link: str) -> Group:
     return Group(tuple(items[:ROWS_PER_KIND]), count > ROWS_PER_KIND, more_text, more_link)
 
 
 # Schedules
 
 
-def is_troubled(status: Status, now_ms: int) -> bool:
+def schedule_needs_attention(status: Status, now_ms: int) -> bool:
     """Return whether a schedule has a problem other than its pause, or a recent failure that no run has repaired."""
-    return any(problem.code != "schedule_paused" for problem in status.problems) or _reported_failure(status, now_ms) is not None
+    return any(problem.code != "schedule_paused" for problem in status.problems) or _find_failed_run_to_report(status, now_ms) is not None
 
 
-def _reported_failure(status: Status, now_ms: int) -> Run | None:
+def _find_failed_run_to_report(status: Status, now_ms: int) -> Run | None:
     if status.current_failure:
         return status.current_failure
-    return next((run for run in reversed(status.failures) if now_ms - (run.ended_ms or schedule_views.time_ms(run)) < RECENT_MS), None)
+    return next(
+        (run for run in reversed(status.failures) if now_ms - (run.ended_ms or schedule_views.scheduled_time_ms(run)) < RECENT_MS), None
+    )
 
 
-def _schedule_item(cluster: Cluster, status: Status, causes: FailureCauses, now_ms: int) -> Item:
+def _build_schedule_item(cluster: Cluster, status: Status, causes: FailureCauses, now_ms: int) -> Item:
     link = f"schedule/?{urlencode({'name': status.name})}"
     problems = [problem for problem in status.problems if problem.code not in ("schedule_paused", *schedule_views.FAILURE_CODES)]
-    problem_text = ui_format.shorten("; ".join(problem.message for problem in problems), CAUSE_LENGTH)
-    run = _reported_failure(status, now_ms)
+    problem_text = ui_format.truncate_with_ellipsis("; ".join(problem.message for problem in problems), CAUSE_LENGTH)
+    run = _find_failed_run_to_report(status, now_ms)
     if run is None:
         label = "BLOCKED" if status.state == "BLOCKED" else "LATE" if problems[0].code == "schedule_late" else "PROBLEM"
         return Item("schedule", status.name, status.name, link, label, Cause(problem_text))
     others = f"The history has {len(status.failures)} unrepaired failures." if len(status.failures) > 1 else ""
-    note = f"{ui_format.sentence(problem_text)} {others}".strip()
-    run_link = _driver_link(run.driver_id) if cluster.driver(run.driver_id) else ""
-    cause = schedule_views.cause_of(cluster, run, causes)
+    note = f"{ui_format.format_as_sentence(problem_text)} {others}".strip()
+    run_link = _driver_link(run.driver_id) if cluster.find_driver(run.driver_id) else ""
+    cause = schedule_views.find_run_failure_cause(cluster, run, causes)
     return Item("schedule", status.name, status.name, link, run.state, cause, run.ended_ms or 0, run, run_link, note)
 
 
@@ -115,12 +119,12 @@ def _driver_link(driver_id: str) -> str:
     return f"driver/?{urlencode({'driverId': driver_id})}"
 
 
-def _job_item(job: Job, label: str, cause: Cause, at_ms: int, note: str = "") -> Item:
+def _build_job_item(job: Job, label: str, cause: Cause, at_ms: int, note: str = "") -> Item:
     link = _driver_link(job.id) if job.driver else f"app/?{urlencode({'appId': job.id})}"
     return Item("job", job.id, job.entity.description.name or job.name or job.id, link, label, cause, at_ms, note=note)
 
 
-def _recent_failures(cluster: Cluster, completed: Iterable[Job], now_ms: int) -> Steps[list[list[Job]]]:
+def _group_recent_failures(cluster: Cluster, completed: Iterable[Job], now_ms: int) -> Steps[list[list[Job]]]:
     """Return the recently failed jobs, newest first, grouped by user and name. A schedule's row reports that schedule's runs."""
     schedules, budget = cluster.schedules, Budget()
     groups: dict[tuple[str, str], list[Job]] = {}
@@ -130,77 +134,81 @@ def _recent_failures(cluster: Cluster, completed: Iterable[Job], now_ms: int) ->
         has_failed = job.entity.state in ("FAILED", "ERROR")
         if has_failed and _schedule_name(job) not in schedules:
             groups.setdefault((job.user, job.entity.description.name or job.name), []).append(job)
-        if budget.spend(STATE_UNITS * (8 if has_failed else 1)):
+        if budget.spend_and_check_exhausted(STATE_UNITS * (8 if has_failed else 1)):
             yield
     return list(groups.values())
 
 
 def _schedule_name(job: Job) -> str:
     driver = job.driver
-    return driver.description.environment[SCHEDULE_VARIABLE] if driver and driver.description.is_scheduled else ""
+    return driver.description.environment[SCHEDULE_VARIABLE] if driver and driver.description.is_started_by_schedule else ""
 
 
-def _failure_item(same_name: Sequence[Job], causes: FailureCauses) -> Item:
+def _build_failed_job_item(same_name: Sequence[Job], causes: FailureCauses) -> Item:
     job, *earlier = same_name
     entity = job.entity
     if isinstance(entity, Driver):
-        cause = causes.get(entity, job.applications)
+        cause = causes.get_cause_and_start_fetch(entity, job.applications)
     else:
-        cause = Cause(ui_format.shorten(entity.executor_failure or entity.message, CAUSE_LENGTH))
-    return _job_item(job, job.state, cause, entity.ended_ms, f"{len(earlier)} more failed with this name." if earlier else "")
+        cause = Cause(ui_format.truncate_with_ellipsis(entity.executor_failure or entity.message, CAUSE_LENGTH))
+    return _build_job_item(job, job.state, cause, entity.ended_ms, f"{len(earlier)} more failed with this name." if earlier else "")
 
 
-def _stuck_jobs(cluster: Cluster, jobs: JobList, now_ms: int) -> Steps[list[Item]]:
+def _find_stuck_jobs(cluster: Cluster, jobs: JobList, now_ms: int) -> Steps[list[Item]]:
     """Return the active jobs that make no progress until a user acts, up to one more than the list shows."""
     items, budget = [], Budget()
     for job in (*jobs.queued[:CHECKED_QUEUED_JOBS], *jobs.running):
-        if item := _stuck_item(cluster, job, now_ms):
+        if item := _build_item_if_stuck(cluster, job, now_ms):
             items.append(item)
         if len(items) > ROWS_PER_KIND:
             break
-        if budget.spend(SIZE_UNITS):
+        if budget.spend_and_check_exhausted(SIZE_UNITS):
             yield
     return items
 
 
-def _stuck_item(cluster: Cluster, job: Job, now_ms: int) -> Item | None:
+def _build_item_if_stuck(cluster: Cluster, job: Job, now_ms: int) -> Item | None:
     driver = job.driver
-    if driver is not None and driver.state is DriverState.UNKNOWN and _is_lost(cluster.workers.get(driver.worker_id)):
-        return _job_item(job, "UNKNOWN", Cause(ui_format.shorten(driver.message, CAUSE_LENGTH)), job.submitted_ms)
-    if driver is not None and in_crash_loop(driver, now_ms):
-        return _job_item(job, "CRASH LOOP", Cause(f"The driver keeps failing, and has started {driver.runs} times."), job.submitted_ms)
-    if warning := cluster.size_warning(job.entity, job.applications):
-        return _job_item(job, "CANNOT RUN", Cause(warning), job.submitted_ms)
+    if driver is not None and driver.state is DriverState.UNKNOWN and _is_worker_lost(cluster.workers.get(driver.worker_id)):
+        return _build_job_item(job, "UNKNOWN", Cause(ui_format.truncate_with_ellipsis(driver.message, CAUSE_LENGTH)), job.submitted_ms)
+    if driver is not None and is_in_crash_loop(driver, now_ms):
+        return _build_job_item(
+            job, "CRASH LOOP", Cause(f"The driver keeps failing, and has started {driver.runs} times."), job.submitted_ms
+        )
+    if warning := cluster.oversized_job_warning(job.entity, job.applications):
+        return _build_job_item(job, "CANNOT RUN", Cause(warning), job.submitted_ms)
     return None
 
 
 # Hosts
 
 
-def _is_lost(worker: Worker | None) -> bool:
+def _is_worker_lost(worker: Worker | None) -> bool:
     return worker is None or worker.state is WorkerState.DEAD
 
 
-def find_host_groups(cluster: Cluster, expected_hosts: Collection[str] | None, master_count: int | None) -> Steps[list[Group]]:
+def group_hosts_needing_attention(cluster: Cluster, expected_hosts: Collection[str] | None, master_count: int | None) -> Steps[list[Group]]:
     """Return a group if a master or a worker needs attention. `master_count` is None if the election does not list its masters."""
     workers = dict(cluster.workers)
-    listed = yield from convert(list(workers.values()), _listed_worker, lambda _: WORKER_UNITS, Budget())
+    listed = yield from map_in_steps(list(workers.values()), _to_listed_worker, lambda _: WORKER_UNITS, Budget())
     items = []
     if master_count is not None and master_count < (expected_count := _expected_master_count(workers.values())):
-        items.append(_missing_masters_item(master_count, expected_count))
+        items.append(_build_missing_masters_item(master_count, expected_count))
     if hosts := missing_hosts(listed, expected_hosts):
-        items.append(_missing_hosts_item(hosts))
+        items.append(_build_missing_hosts_item(hosts))
     elif expected_hosts is None and not listed:
         items.append(Item("worker", "none", "No workers", "./#workers", "MISSING", Cause("No job can run until a worker has registered.")))
     yield
-    troubled = [worker for worker in in_service(listed, expected_hosts) if worker.state != WorkerState.ALIVE or worker.exclusion]
-    items += [_worker_item(worker, workers[worker.id]) for worker in troubled[: ROWS_PER_KIND + 1]]
-    return [_group(items, len(items), "More workers", "./#workers")] if items else []
+    troubled = [
+        worker for worker in select_in_service_workers(listed, expected_hosts) if worker.state != WorkerState.ALIVE or worker.exclusion
+    ]
+    items += [_build_worker_item(worker, workers[worker.id]) for worker in troubled[: ROWS_PER_KIND + 1]]
+    return [_build_item_group(items, len(items), "More workers", "./#workers")] if items else []
 
 
-def _listed_worker(worker: Worker) -> ListedWorker:
+def _to_listed_worker(worker: Worker) -> ListedWorker:
     info = worker.info
-    return ListedWorker(info.id, info.host, worker.state, info.web_ui, worker.registered_ms, info.drained, worker.set_aside)
+    return ListedWorker(info.id, info.host, worker.state, info.web_ui, worker.registered_ms, info.drained, worker.exclusion_reason)
 
 
 def _expected_master_count(workers: Iterable[Worker]) -> int:
@@ -212,14 +220,14 @@ def _expected_master_count(workers: Iterable[Worker]) -> int:
     return min(((info.masters or 0) - len(info.standby_features) for info in reporters), default=0)
 
 
-def _missing_masters_item(count: int, expected_count: int) -> Item:
+def _build_missing_masters_item(count: int, expected_count: int) -> Item:
     missing = expected_count - count
     text = f"The workers are configured with {expected_count} masters, but the election has only {count}."
     name = "Standby" if missing == 1 else f"{missing} standbys"
     return Item("master", "missing", name, "./#masters", "MISSING", Cause(text), note="Run sparkd check for the address.")
 
 
-def _missing_hosts_item(hosts: Sequence[str]) -> Item:
+def _build_missing_hosts_item(hosts: Sequence[str]) -> Item:
     """Return one row that names all hosts, because the table of the workers has no row for them."""
     text = f"The leader lists no worker on {', '.join(hosts)}."
     name = hosts[0] if len(hosts) == 1 else f"{len(hosts)} hosts"
@@ -227,7 +235,7 @@ def _missing_hosts_item(hosts: Sequence[str]) -> Item:
     return Item("worker", "missing", name, "./#workers", "MISSING", Cause(text), note=note)
 
 
-def _worker_item(listed: ListedWorker, worker: Worker) -> Item:
+def _build_worker_item(listed: ListedWorker, worker: Worker) -> Item:
     label, at_ms = listed.state, 0
     if listed.state == WorkerState.ALIVE:
         label, text = "EXCLUDED", f"The worker gets no new work: {listed.exclusion}"
@@ -237,4 +245,4 @@ def _worker_item(listed: ListedWorker, worker: Worker) -> Item:
         problem = "has stopped sending heartbeats" if listed.state == WorkerState.DEAD else "is not connected to the leader"
         text, at_ms = f"The worker {problem}. Check its host and its service.", worker.last_heartbeat_ms
     link = f"./?{urlencode({'find': worker.id})}#workers"
-    return Item("worker", worker.id, worker.address, link, label, Cause(ui_format.shorten(text, CAUSE_LENGTH)), at_ms)
+    return Item("worker", worker.id, worker.host_and_port, link, label, Cause(ui_format.truncate_with_ellipsis(text, CAUSE_LENGTH)), at_ms)

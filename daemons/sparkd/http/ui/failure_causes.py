@@ -16,9 +16,9 @@ from ...core.entities import Application, Driver
 from ...core.states import DriverState
 from ...util.tasks import Tasks
 from ..interfaces import MasterInterface
-from ..log_relay import stderr_tail
+from ..log_relay import fetch_stderr_tail
 from . import formatting as ui_format
-from .views import exit_words
+from .views import format_exit_code
 
 #: The number of logs that are fetched at a time. The leader searches each log on its event loop.
 MAX_FETCHES = 3
@@ -43,13 +43,13 @@ class _Fetched:
     expires_s: float
 
 
-def recorded_cause(driver: Driver, applications: Sequence[Application] = ()) -> str:
+def describe_recorded_cause(driver: Driver, applications: Sequence[Application] = ()) -> str:
     """Return what the leader has recorded about the end of a driver. An executor's failure usually explains the driver's exit."""
     if driver.killed_by:
-        return f"killed by {ui_format.shorten(driver.killed_by, CAUSE_LENGTH)}"
-    message = driver.message or f"exit code {exit_words(driver.exit_code) or 'unknown'}"
-    parts = (message.rstrip("."), executor_failures.of_driver(driver, applications))
-    return ui_format.shorten(". ".join(filter(None, parts)), CAUSE_LENGTH)
+        return f"killed by {ui_format.truncate_with_ellipsis(driver.killed_by, CAUSE_LENGTH)}"
+    message = driver.message or f"exit code {format_exit_code(driver.exit_code) or 'unknown'}"
+    parts = (message.rstrip("."), executor_failures.last_failure_for_driver(driver, applications))
+    return ui_format.truncate_with_ellipsis(". ".join(filter(None, parts)), CAUSE_LENGTH)
 
 
 class FailureCauses:
@@ -61,25 +61,25 @@ class FailureCauses:
         self._fetching: set[str] = set()
         self._tasks = Tasks("failure causes")
 
-    def get(self, driver: Driver, applications: Sequence[Application] = ()) -> Cause:
+    def get_cause_and_start_fetch(self, driver: Driver, applications: Sequence[Application] = ()) -> Cause:
         """Return the cause of a completed driver's result, and start to fetch its exception if that is missing."""
-        text = recorded_cause(driver, applications)
+        text = describe_recorded_cause(driver, applications)
         if driver.state is not DriverState.FAILED or driver.timed_out or not driver.worker_id:
             return Cause(text)
         fetched = self._fetched.get(driver.id)
         is_missing = fetched is None or fetched.expires_s <= time.monotonic()
         if is_missing and driver.id not in self._fetching and len(self._fetching) < MAX_FETCHES:
             self._fetching.add(driver.id)
-            self._tasks.spawn(self._fetch(driver))
+            self._tasks.spawn(self._fetch_last_exception(driver))
         return Cause(text, fetched.exception) if fetched else Cause(text, pending=True)
 
-    async def _fetch(self, driver: Driver) -> None:
+    async def _fetch_last_exception(self, driver: Driver) -> None:
         fetched = _Fetched("", time.monotonic() + RETRY_S)
         try:
-            tail = await stderr_tail(self._daemon, driver)
+            tail = await fetch_stderr_tail(self._daemon, driver)
             if not tail.problem:
-                lines = (ui_format.shorten(line, CAUSE_LENGTH) for line in tail.error.splitlines())
-                fetched = _Fetched(ui_format.log_text("\n".join(lines).encode("utf-8", "replace")), math.inf)
+                lines = (ui_format.truncate_with_ellipsis(line, CAUSE_LENGTH) for line in tail.error.splitlines())
+                fetched = _Fetched(ui_format.decode_log_for_display("\n".join(lines).encode("utf-8", "replace")), math.inf)
         finally:
             self._fetching.discard(driver.id)
             self._fetched[driver.id] = fetched
@@ -88,4 +88,4 @@ class FailureCauses:
 
     async def close(self) -> None:
         """Cancel the requests that are in progress."""
-        self._tasks.cancel()
+        self._tasks.cancel_all()

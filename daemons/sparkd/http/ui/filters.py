@@ -23,7 +23,7 @@ class Filters:
     state: str = ""
 
     @classmethod
-    def parse(cls, query: Mapping[str, str]) -> Filters:
+    def from_query(cls, query: Mapping[str, str]) -> Filters:
         """Return the filters of a request."""
         name, user, in_queue, state = (query.get(key, "")[:200].strip() for key in ("name", "user", "in_queue", "state"))
         return cls(name, user, in_queue, state.upper())
@@ -32,6 +32,6 @@ class Filters:
         """Return whether any filter is set."""
         return bool(self.name or self.user or self.in_queue or self.state)
 
-    def apply(self, cluster: Cluster, jobs: JobList) -> Steps[JobList]:
+    def select_matching_jobs(self, cluster: Cluster, jobs: JobList) -> Steps[JobList]:
         """Return the matching jobs."""
-        return JobFilter(self.name, self.user, self.in_queue, self.state).apply(cluster, jobs)
+        return JobFilter(self.name, self.user, self.in_queue, self.state).select_matching_jobs(cluster, jobs)

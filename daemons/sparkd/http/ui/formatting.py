@@ -10,8 +10,8 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from ...shared.secret_keys import REDACTED as REDACTED
-from ...shared.secret_keys import leading_arguments
 from ...shared.secret_keys import redact_arguments as redact_arguments
+from ...shared.secret_keys import truncate_arguments
 
 #: CSS class for each state: good, calm (completed or standby), wait, bad or off. The state name is always shown with the colour.
 _TONES: Final = {
@@ -53,12 +53,12 @@ _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 _OPTION: Final = re.compile(r"(?<![\w-])(--[a-z][a-z-]*(?: [\w.]+=[\w.]*\w| \d+[a-z]?\b)?)")
 
 
-def tone(state: str) -> str:
+def state_css_class(state: str) -> str:
     """Return the CSS class that sets a state's colour."""
     return _TONES.get(state, "off")
 
 
-def span(ms: int) -> str:
+def format_duration(ms: int) -> str:
     """Format a duration with at most two units, such as "250 ms", "4 s", "3 min 5 s" or "5 d 3 h"."""
     if ms < 1000:
         return f"{max(ms, 0)} ms"
@@ -70,17 +70,17 @@ def span(ms: int) -> str:
     return f"{seconds} s"
 
 
-def weekday(time: str) -> str:
+def format_weekday(time: str) -> str:
     """Return the weekday of a time in RFC 3339 format, such as "Mon". It reveals a wrong weekday number in a cron expression."""
     return f"{datetime.fromisoformat(time):%a}"
 
 
-def minute(time: str) -> str:
+def format_time_to_minute(time: str) -> str:
     """Format a time in RFC 3339 format to the minute, with its offset, such as "2027-01-31 02:00 +01:00"."""
     return f"{time[:10]} {time[11:16]} {time[19:]}"
 
 
-def ago(ms: int, now_ms: int) -> str:
+def format_time_ago(ms: int, now_ms: int) -> str:
     """Format a past time as "now", "12 s ago" or "3 min ago". A future time, caused by clock skew, is "now"."""
     seconds = max(now_ms - ms, 0) // 1000
     if seconds < 2:
@@ -91,7 +91,7 @@ def ago(ms: int, now_ms: int) -> str:
     return f"{seconds} s ago"
 
 
-def exact(ms: int) -> str:
+def format_utc_time(ms: int) -> str:
     """Format Unix milliseconds as a UTC date and time. An out-of-range value is shown as a number."""
     try:
         return datetime.fromtimestamp(ms / 1000, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
@@ -99,7 +99,7 @@ def exact(ms: int) -> str:
         return f"{ms} ms"
 
 
-def iso(ms: int) -> str:
+def format_iso_time(ms: int) -> str:
     """Format Unix milliseconds for HTML's datetime attribute, or return "" if the value is out of range."""
     try:
         return datetime.fromtimestamp(ms / 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -107,7 +107,7 @@ def iso(ms: int) -> str:
         return ""
 
 
-def memory(mebibytes: int) -> str:
+def format_mebibytes(mebibytes: int) -> str:
     """Format a size in MiB with a suitable unit, such as "512 MiB" or "1.5 GiB"."""
     value, unit = float(mebibytes), "MiB"
     for bigger in ("GiB", "TiB"):
@@ -117,7 +117,7 @@ def memory(mebibytes: int) -> str:
     return f"{value:.1f}".removesuffix(".0") + f" {unit}"
 
 
-def size(count: int) -> str:
+def format_bytes(count: int) -> str:
     """Format a size in bytes with a suitable unit, such as "1.5 KiB"."""
     value, unit = float(count), "B"
     for bigger in ("KiB", "MiB", "GiB", "TiB"):
@@ -127,7 +127,7 @@ def size(count: int) -> str:
     return f"{value:.1f}".removesuffix(".0") + f" {unit}"
 
 
-def percent(used: float, total: float) -> float:
+def clamped_percent(used: float, total: float) -> float:
     """Return `used` as a percentage of `total`, rounded to one decimal and clamped to 0-100. Return 0 if `total` is 0."""
     return round(min(max(100.0 * used / total, 0.0), 100.0), 1) if total > 0 else 0.0
 
@@ -144,7 +144,7 @@ def safe_url(url: str) -> str:
     return url.rstrip("/") if re.fullmatch(r"[A-Za-z0-9:/._~\[\]%-]+", url) else ""
 
 
-def origin(url: str) -> str:
+def url_origin(url: str) -> str:
     """Return the scheme://host:port of a safe URL, or "" if the URL is unsafe."""
     if not safe_url(url):
         return ""
@@ -152,7 +152,7 @@ def origin(url: str) -> str:
     return f"{parts.scheme}://{parts.netloc}"
 
 
-def words(command: str) -> list[str]:
+def split_command_line(command: str) -> list[str]:
     """Split a command line produced by shlex.join. If truncation left an open quote, split on spaces instead."""
     try:
         return shlex.split(command)
@@ -160,26 +160,26 @@ def words(command: str) -> list[str]:
         return command.split(" ")
 
 
-def command_line(arguments: Sequence[str], limit: int = 2000) -> str:
+def format_redacted_command(arguments: Sequence[str], limit: int = 2000) -> str:
     """Return the arguments as a redacted, shell-quoted command line of at most `limit` characters."""
     quoted = (
         word if re.fullmatch(r"[\w@%+=:,./()…-]+", word) else "'" + word.replace("'", "'\\''") + "'"
-        for word in redact_arguments(leading_arguments(arguments, limit))
+        for word in redact_arguments(truncate_arguments(arguments, limit))
     )
-    return shorten(" ".join(quoted), limit)
+    return truncate_with_ellipsis(" ".join(quoted), limit)
 
 
-def split_options(text: str) -> list[str]:
+def split_around_cli_options(text: str) -> list[str]:
     """Split a text into parts, of which every second part is a command-line option."""
     return _OPTION.split(text)
 
 
-def shorten(text: str, limit: int) -> str:
+def truncate_with_ellipsis(text: str, limit: int) -> str:
     """Truncate the text to `limit` characters, ending with an ellipsis if it was too long."""
     return text if len(text) <= limit else text[: limit - 1] + "…"
 
 
-def elide(text: str, limit: int) -> str:
+def elide_middle(text: str, limit: int) -> str:
     """Shorten a text to `limit` characters by omitting its middle. Generated names often differ only at their end."""
     if len(text) <= limit:
         return text
@@ -187,7 +187,7 @@ def elide(text: str, limit: int) -> str:
     return f"{text[: limit - end - 1]}…{text[-end:]}"
 
 
-def sentence(text: str) -> str:
+def format_as_sentence(text: str) -> str:
     """Return a phrase with a capital first letter and a final period."""
     return text[:1].upper() + text[1:] + ("." if text and not text.endswith((".", "…")) else "")
 
@@ -197,14 +197,14 @@ _DIRECTIONS: Final = dict.fromkeys((*range(0x202A, 0x202F), *range(0x2066, 0x206
 _MARKS: Final = dict.fromkeys((0x200E, 0x200F, 0x061C))  # Invisible direction marks, normal in Hebrew and Arabic. Removed silently.
 
 
-def undirected(value: object) -> object:
+def neutralize_bidi_controls(value: object) -> object:
     """Neutralize Unicode bidirectional controls in a string, and return other values unchanged. Applied to all template output."""
     if type(value) is not str or value.isascii():
         return value
     return value.translate(_DIRECTIONS | _MARKS)
 
 
-def log_text(text: bytes) -> str:
+def decode_log_for_display(text: bytes) -> str:
     """Decode a log slice for display, without ANSI escape sequences, control characters or a partial leading character."""
     begin = 0
     while begin < min(3, len(text)) and text[begin] & 0xC0 == 0x80:  # Skip the tail of a UTF-8 character that began before the slice.

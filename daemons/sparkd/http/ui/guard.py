@@ -16,7 +16,7 @@ from ipaddress import ip_address
 from typing import Literal
 from urllib.parse import urlsplit
 
-from .formatting import shorten
+from .formatting import truncate_with_ellipsis
 
 
 def cross_site_error(headers: Mapping[str, str], public_url: str = "") -> str | None:
@@ -31,7 +31,7 @@ def cross_site_error(headers: Mapping[str, str], public_url: str = "") -> str | 
     """
     site = headers.get("Sec-Fetch-Site")
     if site is not None and site != "same-origin":
-        return f"The request comes from another site (Sec-Fetch-Site: {shorten(site, 40)})."
+        return f"The request comes from another site (Sec-Fetch-Site: {truncate_with_ellipsis(site, 40)})."
     sender = headers.get("Origin") or headers.get("Referer")
     if sender is None:
         return None  # The client is not a browser.
@@ -42,10 +42,10 @@ def cross_site_error(headers: Mapping[str, str], public_url: str = "") -> str | 
     own = {value.strip().lower() for name in ("Host", "X-Forwarded-Host") for value in headers.get(name, "").split(",")}
     public = urlsplit(public_url)
     own.add(public.netloc.lower().removesuffix(":443" if public.scheme == "https" else ":80"))  # Browsers omit the default port.
-    return None if host and host in own else f"The request comes from another site ({shorten(sender, 100)})."
+    return None if host and host in own else f"The request comes from another site ({truncate_with_ellipsis(sender, 100)})."
 
 
-def host_to_verify(headers: Mapping[str, str]) -> str:
+def host_for_rebinding_check(headers: Mapping[str, str]) -> str:
     """Return the name in the Host header if it must be checked for DNS rebinding.
 
     Return "" if no check is needed: the client is not a browser, or the host is an IP address or a name without a dot.
@@ -65,7 +65,7 @@ def host_to_verify(headers: Mapping[str, str]) -> str:
     return ""
 
 
-def matches_host(host: str, names: Collection[str]) -> bool:
+def is_known_host(host: str, names: Collection[str]) -> bool:
     """Return whether `host` matches any of the names. A name such as ".example.org" matches all its subdomains."""
     known = {name.lower().rstrip(".") for name in names}
     return host in known or any(name.startswith(".") and host.endswith(name) for name in known)
@@ -74,7 +74,7 @@ def matches_host(host: str, names: Collection[str]) -> bool:
 def unknown_host_error(host: str) -> str:
     """Return the error message for a POST that was sent to an unknown host name."""
     return (
-        f"The request was sent to {shorten(host, 100)}, which is not a known name of this host. Use the host's own name or address, "
+        f"The request was sent to {truncate_with_ellipsis(host, 100)}, which is not a known name of this host. Use the host's own name or address, "
         "or add the name to spark.sparkd.ui.allowedHosts."
     )
 

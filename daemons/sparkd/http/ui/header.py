@@ -38,12 +38,12 @@ class Masthead:
     leader: MasterLink | None
 
     @property
-    def all_masters(self) -> str:
+    def all_masters_url(self) -> str:
         """The spark:// URL of all masters, sorted so that it does not change after a failover."""
         return "spark://" + ",".join(sorted({link.url.removeprefix("spark://") for link in self.masters}))
 
 
-def masthead(daemon: MasterInterface) -> Masthead:
+def build_page_header(daemon: MasterInterface) -> Masthead:
     """Return the header of a master's page. The status is read only once, so that the header is consistent."""
     status = daemon.status()
     me = daemon.address()
@@ -55,17 +55,17 @@ def masthead(daemon: MasterInterface) -> Masthead:
     if leading is not None:
         known[leading.url] = leading
 
-    def link(address: MasterAddress) -> MasterLink:
+    def build_master_link(address: MasterAddress) -> MasterLink:
         role = "leader" if leading is not None and address.url == leading.url else "standby" if leading is not None else "unknown"
         return MasterLink(f"{address.host}:{address.port}", address.url, ui_format.safe_url(address.web_ui), role, address.url == me.url)
 
-    links = tuple(sorted((link(address) for address in known.values()), key=lambda each: (each.role != "leader", each.name)))
+    links = tuple(sorted((build_master_link(address) for address in known.values()), key=lambda each: (each.role != "leader", each.name)))
     return Masthead(
         name=f"{me.host}:{me.port}",
         url=me.url,
         rest=me.rest,
         status=str(status),
-        since_ms=daemon.since_ms(),
+        since_ms=daemon.status_since_ms(),
         cluster_id=epoch.cluster_id if epoch else "",
         epoch=epoch.number if epoch else None,
         masters=links,
@@ -103,7 +103,7 @@ _FACTS: Mapping[str, str] = {
 }
 
 
-def facts(described: Mapping[str, object], recovery: RecoverySettings) -> tuple[Fact, ...]:
+def format_election_details(described: Mapping[str, object], recovery: RecoverySettings) -> tuple[Fact, ...]:
     """Return the election and state store details as labelled values of limited length."""
     known = {name: value for name, value in described.items() if name != "masters"}  # The page header already lists the masters.
     if recovery.mode == "ZOOKEEPER":
@@ -111,10 +111,10 @@ def facts(described: Mapping[str, object], recovery: RecoverySettings) -> tuple[
     elif recovery.mode == "FILESYSTEM" and recovery.directory is not None:
         known["where"] = str(recovery.directory)
     names = [name for name in _FACTS if name in known] + sorted(name for name in known if name not in _FACTS)
-    return tuple(_fact(name, known[name]) for name in names)
+    return tuple(_format_election_detail(name, known[name]) for name in names)
 
 
-def _fact(name: str, value: object) -> Fact:
+def _format_election_detail(name: str, value: object) -> Fact:
     label = _FACTS.get(name, name.replace("_", " "))
     if value is None or value == "" or (name == "epoch" and value == 0):
         return Fact(label, "none")
@@ -130,4 +130,4 @@ def _fact(name: str, value: object) -> Fact:
     if isinstance(value, list | tuple | set | frozenset):
         value = ", ".join(str(each) for each in value)
     plain = isinstance(value, int | float) or name == "engine"
-    return Fact(label, ui_format.shorten(str(value), 300), code=not plain)
+    return Fact(label, ui_format.truncate_with_ellipsis(str(value), 300), code=not plain)

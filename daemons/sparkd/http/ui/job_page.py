@@ -39,10 +39,10 @@ class ScheduledRun:
     schedule_exists: bool
 
 
-def scheduled_run(cluster: Cluster, driver: Driver) -> ScheduledRun | None:
+def find_scheduled_run(cluster: Cluster, driver: Driver) -> ScheduledRun | None:
     """Return a driver's schedule and scheduled time, or None if no schedule has started the driver."""
     environment = driver.description.environment
-    if not driver.description.is_scheduled:
+    if not driver.description.is_started_by_schedule:
         return None
     name = environment[SCHEDULE_VARIABLE]
     return ScheduledRun(name, environment.get(TIME_VARIABLE, ""), name in cluster.schedules)

@@ -9,9 +9,9 @@ from ...core import measurements
 from ...core.cluster import Cluster
 from ...core.job_progress import JobProgress
 from ...core.values import Usage
-from ...util.clock import wall_ms
+from ...util.clock import unix_time_ms
 from .. import views
-from ..jobs import SEARCHED_LENGTH, Job, JobRow, job_row, row_units
+from ..jobs import SEARCHED_LENGTH, Job, JobRow, estimate_row_cost, job_row
 from ..steps import Budget, Steps
 from . import views as ui_views
 from .attention import SIZE_UNITS
@@ -35,55 +35,55 @@ class JobView:
     size_warning: str
 
 
-def job_view(cluster: Cluster, view: ui_views.ClusterView, job: Job, progress: JobProgress | None, arguments: bool) -> JobView:
+def build_job_view(cluster: Cluster, view: ui_views.ClusterView, job: Job, progress: JobProgress | None, arguments: bool) -> JobView:
     """Return the values of a job's table row. The command line has its arguments only if `arguments` is true."""
     application = job.application
     driver = ui_views.driver_row(job.driver, view.workers_by_id, cluster, arguments) if job.driver else None
-    active = [app for app in job.applications if not app.state.final]
+    active = [app for app in job.applications if not app.state.is_final]
     cores = sum(app.cores_granted for app in active)
     memory_mb = sum(app.memory_granted for app in active)
-    usages = [measurements.of_application(cluster.workers, app) for app in active]
+    usages = [measurements.application_usage(cluster.workers, app) for app in active]
     if driver is not None and not driver.final:
         cores += driver.cores
         memory_mb += driver.memory_mb
         usages.append(driver.usage)
     return JobView(
-        row=job_row(cluster, job, wall_ms()),
+        row=job_row(cluster, job, unix_time_ms()),
         driver=driver,
         app=ui_views.application_row(application, view.workers_by_id, cluster) if application else None,
         progress=progress,
         cores=cores,
         memory_mb=memory_mb,
-        usage=measurements.total(usages),
+        usage=measurements.total_usage(usages),
         name=job.entity.description.name[:SEARCHED_LENGTH],
-        size_warning=cluster.size_warning(job.entity, job.applications),
+        size_warning=cluster.oversized_job_warning(job.entity, job.applications),
     )
 
 
-def job_view_units(job: JobView) -> int:
-    """Return the estimated CPU cost of `job_view`."""
-    driver_units = ui_views.driver_row_units(job.driver) if job.driver else 0
-    application_units = ui_views.application_row_units(job.app) if job.app else 0
-    return row_units(job.row) + driver_units + application_units + (SIZE_UNITS if job.row.active else 0)
+def estimate_job_view_cost(job: JobView) -> int:
+    """Return the estimated CPU cost of `build_job_view`."""
+    driver_units = ui_views.estimate_driver_row_cost(job.driver) if job.driver else 0
+    application_units = ui_views.estimate_application_row_cost(job.app) if job.app else 0
+    return estimate_row_cost(job.row) + driver_units + application_units + (SIZE_UNITS if job.row.active else 0)
 
 
-def explain_queued(cluster: Cluster, whole: Cluster, jobs: Sequence[Job]) -> Steps[dict[str, tuple[str, ...]]]:
+def explain_queued_jobs(cluster: Cluster, whole: Cluster, jobs: Sequence[Job]) -> Steps[dict[str, tuple[str, ...]]]:
     """Return the reasons why the first of these jobs are queued, by id. `cluster` is the client's view of the `whole` cluster."""
     drivers = [job.driver for job in jobs[: ui_views.EXPLAINED_ROWS] if job.driver]
     if not drivers:
         return {}
-    queue, placed = yield from views.split_drivers(whole)
+    queue, placed = yield from views.split_queued_and_placed_drivers(whole)
     yield
     budget = Budget()
     reasons = {}
     for driver in drivers:
-        reasons[driver.id] = ui_views.reasons(cluster, driver.id, views.queue_position(queue, driver))
-        if budget.spend(5 * len(whole.workers) + 2 * len(placed) + 5 * len(whole.applications)):
+        reasons[driver.id] = ui_views.explain_job_state(cluster, driver.id, views.queue_position(queue, driver))
+        if budget.spend_and_check_exhausted(5 * len(whole.workers) + 2 * len(placed) + 5 * len(whole.applications)):
             yield
     return reasons
 
 
-def alerts(row: JobRow, detailed: Iterable[str]) -> list[str]:
+def collect_alert_messages(row: JobRow, detailed: Iterable[str]) -> list[str]:
     """Return the `detailed` messages of a job's page, followed by the row's warnings that those messages do not contain."""
     messages = [message for message in detailed if message]
     text = " ".join(messages)

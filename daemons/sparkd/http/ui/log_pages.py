@@ -21,7 +21,7 @@ from ...processes.logs import NAMES, LogSlice
 from ..log_relay import READ_BYTES
 from . import formatting as ui_format
 from . import views as ui_views
-from .rendering import number, plain, with_slash
+from .rendering import parse_int_or_default, plain_text_response, redirect_to_trailing_slash
 
 #: Default size of a log page in bytes.
 PAGE_BYTES = 100 * 1024
@@ -52,7 +52,7 @@ class LogName:
     stream: str
 
     @property
-    def process_query(self) -> dict[str, str]:
+    def process_query_parameters(self) -> dict[str, str]:
         """The query parameters that select the process."""
         if self.kind == "driver":
             return {"driverId": self.owner, "attempt": str(self.number)}
@@ -97,9 +97,9 @@ def parse_log_name(query: Mapping[str, str]) -> LogName:
     if stream not in NAMES:
         raise NoLog(HTTPStatus.BAD_REQUEST, f"logType is {stream[:64]!r}. Use stdout or stderr.")
     if query.get("driverId"):
-        attempt = number(query.get("attempt"), -1)
+        attempt = parse_int_or_default(query.get("attempt"), -1)
         return LogName("driver", query["driverId"], attempt if attempt >= 0 else None, stream)
-    executor = number(query.get("executorId"), -1)
+    executor = parse_int_or_default(query.get("executorId"), -1)
     if query.get("appId") and executor >= 0:
         return LogName("executor", query["appId"], executor, stream)
     raise NoLog(HTTPStatus.BAD_REQUEST, "The request must specify either driverId, or both appId and executorId.")
@@ -107,11 +107,11 @@ def parse_log_name(query: Mapping[str, str]) -> LogName:
 
 def parse_byte_range(query: Mapping[str, str], max_bytes: int = READ_BYTES) -> tuple[int | None, int]:
     """Return the requested offset, which is None for the end of the log, and the length."""
-    offset = number(query["offset"], 0) if query.get("offset") else None
-    return offset, min(max(number(query.get("byteLength"), PAGE_BYTES), 1), max_bytes)
+    offset = parse_int_or_default(query["offset"], 0) if query.get("offset") else None
+    return offset, min(max(parse_int_or_default(query.get("byteLength"), PAGE_BYTES), 1), max_bytes)
 
 
-def slice_response(found: LogSlice) -> web.Response:
+def log_slice_response(found: LogSlice) -> web.Response:
     """Return log bytes. The headers X-Log-Begin, X-Log-End and X-Log-Total give the byte range and the log's size."""
     headers = {"X-Log-Begin": str(found.begin), "X-Log-End": str(found.end), "X-Log-Total": str(found.total)}
     return web.Response(body=found.text, headers=TEXT_HEADERS | headers)
@@ -122,17 +122,17 @@ def describe_gaps(start: LogPart) -> list[str]:
     found = start.found
     sentences = [start.warning] if start.warning else []
     if start.is_copy and found.begin:
-        kept, total = ui_format.size(found.total - found.begin), ui_format.size(found.total)
+        kept, total = ui_format.format_bytes(found.total - found.begin), ui_format.format_bytes(found.total)
         sentences.append(
             f"This is only a part of the log. The worker cannot provide the log, and the masters' copy has the last {kept} of {total}."
         )
     elif found.begin:
-        missing = ui_format.size(found.begin)
+        missing = ui_format.format_bytes(found.begin)
         sentences.append(f"The first {missing} of this log are missing, because log rotation has deleted them (spark.sparkd.log.keep).")
     return sentences
 
 
-def file_name(name: LogName, is_complete: bool) -> str:
+def download_file_name(name: LogName, is_complete: bool) -> str:
     """Return the name of a downloaded log."""
     stem = re.sub(r"[^A-Za-z0-9_-]", "-", f"{name.owner[:100]}-{name.process_label}-{name.stream}")
     return f"{stem}{'' if is_complete else '-partial'}.txt"
@@ -140,14 +140,14 @@ def file_name(name: LogName, is_complete: bool) -> str:
 
 def add_log_routes(app: web.Application, path: str, open_log: OpenLog, render: Render) -> None:
     """Add a log's page at `path`, and the log's text below that path."""
-    app.router.add_get(path, with_slash)
-    app.router.add_get(f"{path}/", partial(_page, open_log, render))
-    app.router.add_get(f"{path}/part", partial(_part, open_log))
-    app.router.add_get(f"{path}/raw", partial(_whole, open_log, "inline"))
-    app.router.add_get(f"{path}/download", partial(_whole, open_log, "attachment"))
+    app.router.add_get(path, redirect_to_trailing_slash)
+    app.router.add_get(f"{path}/", partial(_handle_log_page, open_log, render))
+    app.router.add_get(f"{path}/part", partial(_handle_log_range, open_log))
+    app.router.add_get(f"{path}/raw", partial(_stream_complete_log, open_log, "inline"))
+    app.router.add_get(f"{path}/download", partial(_stream_complete_log, open_log, "attachment"))
 
 
-async def _page(open_log: OpenLog, render: Render, request: web.Request) -> web.Response:
+async def _handle_log_page(open_log: OpenLog, render: Render, request: web.Request) -> web.Response:
     """Return a page of a log with links to the adjacent pages. Without an offset, show the end of the log."""
     offset, length = parse_byte_range(request.query)
     try:
@@ -158,51 +158,51 @@ async def _page(open_log: OpenLog, render: Render, request: web.Request) -> web.
     found = part.found
     values = {
         "log": log,
-        "slice": ui_views.log_page(found.begin, found.end, found.total, length, first=start.found.begin),
-        "text": ui_format.log_text(found.text),
+        "slice": ui_views.build_log_page_range(found.begin, found.end, found.total, length, first=start.found.begin),
+        "text": ui_format.decode_log_for_display(found.text),
         "gaps": describe_gaps(start),
         "is_complete_copy": start.is_copy and not start.found.begin,
     }
     return render(request, "log.html.j2", values, HTTPStatus.OK)
 
 
-async def _part(open_log: OpenLog, request: web.Request) -> web.Response:
+async def _handle_log_range(open_log: OpenLog, request: web.Request) -> web.Response:
     """Return a byte range for Follow. X-Log-Ended is true if the process writes no more output."""
     try:
         log = await open_log(request)
         part = await log.read(*parse_byte_range(request.query))
     except NoLog as error:
-        return plain(error.status, str(error))
-    response = slice_response(part.found)
+        return plain_text_response(error.status, str(error))
+    response = log_slice_response(part.found)
     response.headers["X-Log-Ended"] = "true" if log.ended else "false"
     return response
 
 
-async def _whole(open_log: OpenLog, disposition: str, request: web.Request) -> web.StreamResponse:
+async def _stream_complete_log(open_log: OpenLog, disposition: str, request: web.Request) -> web.StreamResponse:
     """Stream a log up to its current end. If a part is missing, the first lines and the file name say so."""
     try:
         log = await open_log(request)
         start = await log.read(0, 0)
     except NoLog as error:
-        return plain(error.status, str(error))
+        return plain_text_response(error.status, str(error))
     gaps = describe_gaps(start)
     if not log.ended:
         gaps.append("The process had not ended when this log was read, so later output is missing.")
     preface = "".join(f"[sparkd: {sentence}]\n" for sentence in gaps).encode()
     response = web.StreamResponse(headers=TEXT_HEADERS)
-    response.headers["Content-Disposition"] = f'{disposition}; filename="{file_name(log.name, is_complete=not gaps)}"'
+    response.headers["Content-Disposition"] = f'{disposition}; filename="{download_file_name(log.name, is_complete=not gaps)}"'
     response.content_length = len(preface) + start.found.total - start.found.begin
     if request.method == "HEAD":
         return response
     with contextlib.suppress(ConnectionError):  # The client has cancelled the download.
         await response.prepare(request)
         await response.write(preface)
-        if not await _copy(log, start.found.begin, start.found.total, response):
+        if not await _stream_log_range(log, start.found.begin, start.found.total, response):
             request.protocol.force_close()  # The body is shorter than its Content-Length, so the client reports a failure.
     return response
 
 
-async def _copy(log: Log, begin: int, end: int, response: web.StreamResponse) -> bool:
+async def _stream_log_range(log: Log, begin: int, end: int, response: web.StreamResponse) -> bool:
     """Send a byte range with at most READ_BYTES in memory, and return whether all bytes were sent."""
     position = begin
     try:

@@ -11,7 +11,7 @@ from yarl import URL
 
 from ... import audit
 from ...errors import NotAlive, NotDurable
-from ...util.clock import wall_ms
+from ...util.clock import unix_time_ms
 from ..interfaces import MasterInterface
 from ..proxy import upstream
 from ..security.access import password_login
@@ -33,50 +33,54 @@ class LoginPages:
     def __init__(self, daemon: MasterInterface, pages: Pages, sessions: Sessions) -> None:
         self._daemon, self._pages, self._sessions = daemon, pages, sessions
 
-    def add(self, app: web.Application) -> None:
+    def add_routes(self, app: web.Application) -> None:
         """Add the routes."""
-        app.router.add_get("/login", self._show)
-        app.router.add_post("/login", self._login)
-        app.router.add_post("/logout", self._logout)
+        app.router.add_get("/login", self._handle_login_page)
+        app.router.add_post("/login", self._handle_login)
+        app.router.add_post("/logout", self._handle_logout)
 
-    async def _page(self, request: web.Request, destination: str = "", name: str = "", notice: str = "", status: int = 200) -> web.Response:
-        await self._pages.load()
-        return self._pages.render(request, "login.html.j2", {"destination": destination, "name": name, "notice": notice}, status)
+    async def _render_login_page(
+        self, request: web.Request, destination: str = "", name: str = "", notice: str = "", status: int = 200
+    ) -> web.Response:
+        await self._pages.load_templates()
+        return self._pages.render_template(request, "login.html.j2", {"destination": destination, "name": name, "notice": notice}, status)
 
-    async def _show(self, request: web.Request) -> web.Response:
-        return await self._page(request, request.query.get("next", ""), notice="You have logged out." if "out" in request.query else "")
+    async def _handle_login_page(self, request: web.Request) -> web.Response:
+        return await self._render_login_page(
+            request, request.query.get("next", ""), notice="You have logged out." if "out" in request.query else ""
+        )
 
-    async def _login(self, request: web.Request) -> web.Response:
+    async def _handle_login(self, request: web.Request) -> web.Response:
         if why := cross_site_error(request.headers, self._daemon.settings.web.proxy or ""):
-            return await self._page(request, notice=why, status=HTTPStatus.FORBIDDEN)
+            return await self._render_login_page(request, notice=why, status=HTTPStatus.FORBIDDEN)
         form = await read_form(request)
         name, password, destination = (form.get(field, [""])[0] for field in ("name", "password", "next"))
         found = await password_login(self._sessions.users, name.strip(), password.encode(), request.remote or "")
         if isinstance(found, Rejection):
             status = HTTPStatus.FORBIDDEN if found.status == HTTPStatus.UNAUTHORIZED else found.status  # 401 needs a challenge.
-            return await self._page(request, destination, name, found.why, status)
-        session_id, value = self._sessions.start(found.name)
+            return await self._render_login_page(request, destination, name, found.why, status)
+        session_id, value = self._sessions.create_session(found.name)
         audit.record(
             "login", found.name, "accepted", actor=audit.Actor(request.remote or "", found.name, found.role, f"session:{session_id}")
         )
-        audit.current().recorded = True
-        return self._with_cookie(_redirect(destination if _DESTINATION.fullmatch(destination) else ""), value)
+        audit.current_actor().recorded = True
+        return self._set_session_cookie(_redirect_response(destination if _DESTINATION.fullmatch(destination) else ""), value)
 
-    async def _logout(self, request: web.Request) -> web.Response:
+    async def _handle_logout(self, request: web.Request) -> web.Response:
         if why := cross_site_error(request.headers, self._daemon.settings.web.proxy or ""):
-            return await self._page(request, notice=why, status=HTTPStatus.FORBIDDEN)
-        response = _redirect("login?out")
-        if identity := self._sessions.identify(request.headers.get("Cookie", "")):
-            actor = audit.current()
+            return await self._render_login_page(request, notice=why, status=HTTPStatus.FORBIDDEN)
+        response = _redirect_response("login?out")
+        if identity := self._sessions.identify_from_cookies(request.headers.get("Cookie", "")):
+            actor = audit.current_actor()
             actor.user, actor.role, actor.credential = identity.name, identity.role, identity.credential
             try:
-                await self._daemon.revoke(self._sessions.logout(identity, wall_ms()))
+                await self._daemon.revoke(self._sessions.build_logout_revocation(identity, unix_time_ms()))
             except (NotAlive, NotDurable):
                 if not await self._forward_logout(request):
                     notice = "You have logged out. The leader did not confirm it, so other masters may still accept a copy of your cookie."
-                    response = await self._page(request, notice=notice, status=HTTPStatus.SERVICE_UNAVAILABLE)
+                    response = await self._render_login_page(request, notice=notice, status=HTTPStatus.SERVICE_UNAVAILABLE)
             audit.record("logout", identity.name, "accepted" if response.status == HTTPStatus.SEE_OTHER else "unknown")
-        return self._with_cookie(response, "")
+        return self._set_session_cookie(response, "")
 
     async def _forward_logout(self, request: web.Request) -> bool:
         """Send a logout to the leader, which alone can store it. Return whether the leader has stored it."""
@@ -89,19 +93,19 @@ class LoginPages:
                     URL(leader.web_ui).with_host(leader.host.strip("[]")).with_path("/logout"),
                     headers={"Cookie": request.headers["Cookie"], FORWARDED: "1"},
                     allow_redirects=False,
-                    ssl=upstream.daemon_context(tls) if tls else True,
+                    ssl=upstream.daemon_tls_context(tls) if tls else True,
                 )
                 return response.status == HTTPStatus.SEE_OTHER
         except (aiohttp.ClientError, TimeoutError, ValueError):
             return False
 
-    def _with_cookie(self, response: web.Response, value: str) -> web.Response:
+    def _set_session_cookie(self, response: web.Response, value: str) -> web.Response:
         """Set the session cookie, which lasts until the browser exits, or delete it if `value` is empty."""
         sessions = self._sessions
         response.set_cookie(sessions.cookie, value, max_age=None if value else 0, secure=sessions.secure, httponly=True, samesite="Lax")
         return response
 
 
-def _redirect(page: str) -> web.Response:
+def _redirect_response(page: str) -> web.Response:
     """Return a redirect to a page of this web UI. The relative form cannot leave the site, and works below a proxy's path prefix."""
     return web.Response(status=HTTPStatus.SEE_OTHER, headers={"Location": f"./{page}", "Cache-Control": "no-store"})

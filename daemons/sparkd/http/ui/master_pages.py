@@ -23,24 +23,24 @@ from ...core import diagnosis, executor_failures, expected_workers, job_options,
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
-from ...core.ownership import may_change, may_operate, may_read_history
+from ...core.ownership import may_change_work, may_kill_or_pause_work, may_open_history_server
 from ...core.states import MasterStatus
-from ...errors import NotAlive, NotDurable, repeat_advice
+from ...errors import NotAlive, NotDurable, retry_advice
 from ...schedules.status import Status
 from ...shared.secret_keys import redact_settings
-from ...util.clock import wall_ms
+from ...util.clock import unix_time_ms
 from .. import scope, views, workers_file
 from ..interfaces import MasterInterface
 from ..jobs import Job, JobList, find_job, job_row
-from ..live import add_leader, add_live, master_event, masters_mark
-from ..log_relay import stderr_tail
-from ..pacing import pacer_of
-from ..progress import ProgressSource, progress_of
-from ..responses import Handler, stored_steps
+from ..live import add_leader_route, add_live_updates_route, master_event, masters_fingerprint
+from ..log_relay import fetch_stderr_tail
+from ..pacing import get_or_create_pacer
+from ..progress import ProgressSource, get_or_create_progress_source
+from ..responses import Handler, respond_in_steps_after_commit
 from ..schedule_routes import list_statuses, visible_settings
-from ..security.access import HISTORY_PATH, identity_of
+from ..security.access import HISTORY_PATH, request_identity
 from ..security.sessions import Sessions
-from ..steps import Budget, Steps, convert, finish, timed
+from ..steps import Budget, Steps, map_in_steps, run_and_measure_time, run_to_completion
 from . import attention, schedule_views
 from . import formatting as ui_format
 from . import guard as ui_guard
@@ -48,12 +48,20 @@ from . import header as ui_head
 from . import views as ui_views
 from .failure_causes import FailureCauses
 from .filters import STATES, Filters
-from .job_page import attempt_rows, scheduled_run
-from .job_views import JobView, alerts, explain_queued, job_view, job_view_units
+from .job_page import attempt_rows, find_scheduled_run
+from .job_views import JobView, build_job_view, collect_alert_messages, estimate_job_view_cost, explain_queued_jobs
 from .login import LoginPages
 from .master_logs import MasterLogs
-from .rendering import Pages, add_static, number, own_names, plain, read_form, with_slash
-from .schedule_forms import Form, ScheduleForms, schedule_page
+from .rendering import (
+    Pages,
+    add_static_route,
+    parse_int_or_default,
+    plain_text_response,
+    read_form,
+    redirect_to_trailing_slash,
+    resolve_own_host_names,
+)
+from .schedule_forms import Form, ScheduleForms, schedule_page_path
 from .stderr_cache import StderrCache
 from .timeline import build_timeline
 from .worker_pages import add_worker_routes
@@ -79,73 +87,73 @@ __all__ = ["add_master_routes", "add_worker_routes"]
 def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: Sessions | None = None) -> None:
     """Add the master's pages, forms, static files and live updates, and the login page if there are `sessions`."""
     web_settings = daemon.settings.web
-    ui = MasterPages(daemon, Pages(web_settings, add_static(app)), progress_of(app, daemon))
-    pacer_of(app)
+    ui = MasterPages(daemon, Pages(web_settings, add_static_route(app)), get_or_create_progress_source(app, daemon))
+    get_or_create_pacer(app)
     if sessions is not None:
-        LoginPages(daemon, ui.pages, sessions).add(app)
-    app.router.add_get("/", ui.index_handler())
+        LoginPages(daemon, ui.pages, sessions).add_routes(app)
+    app.router.add_get("/", ui.build_overview_handler())
     for path, page in (
-        ("/app", ui.job_handler(ui.application, "appId")),
-        ("/driver", ui.job_handler(ui.driver, "driverId")),
-        ("/schedule", ui.handler(ui.schedule)),
+        ("/app", ui.build_job_page_handler(ui.render_application_page, "appId")),
+        ("/driver", ui.build_job_page_handler(ui.render_driver_page, "driverId")),
+        ("/schedule", ui.build_page_handler(ui.render_schedule_page)),
     ):
-        app.router.add_get(path, with_slash)
+        app.router.add_get(path, redirect_to_trailing_slash)
         app.router.add_get(path + "/", page)
-    for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission)):
+    for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission_workers)):
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
-    schedule_form = partial(ui.submit_form, ScheduleForms(daemon, ui.message).handle, schedule_page)
+    schedule_form = partial(ui.check_and_apply_form, ScheduleForms(daemon, ui.render_message_page).handle_form, schedule_page_path)
     for action in ("run", "pause", "resume"):
         app.router.add_post(f"/schedule/{{name}}/{action}", schedule_form)
-    MasterLogs(daemon, ui.pages).add(app, ui.render)
-    add_live(app, partial(master_event, daemon), daemon.changed)
-    add_leader(app, daemon)
+    MasterLogs(daemon, ui.pages).add_routes(app, ui.render_uncached_page)
+    add_live_updates_route(app, partial(master_event, daemon), daemon.wait_for_change)
+    add_leader_route(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
     app.on_cleanup.append(lambda _: ui.causes.close())
     if web_settings.proxy is not None or web_settings.tls:
         from ..proxy.reverse_proxy import ReverseProxy  # Imported only when enabled, to keep startup fast.
 
-        ReverseProxy(daemon).add(app)
+        ReverseProxy(daemon).add_routes(app)
 
 
 def _has_session(request: web.Request) -> bool:
-    return identity_of(request).credential.startswith("session:")
+    return request_identity(request).credential.startswith("session:")
 
 
 def _may_kill(request: web.Request) -> bool:
     """Return whether the client may kill the work that it sees."""
-    client = identity_of(request)
-    return may_operate(client, client.name)
+    client = request_identity(request)
+    return may_kill_or_pause_work(client, client.name)
 
 
 def _may_read_arguments(request: web.Request, entity: Driver | Application) -> bool:
-    return may_change(identity_of(request), entity.description.owner)
+    return may_change_work(request_identity(request), entity.description.owner)
 
 
 def _may_read_history(request: web.Request) -> bool:
-    client = identity_of(request)
-    return may_read_history(client, client.user)
+    client = request_identity(request)
+    return may_open_history_server(client, client.user)
 
 
-def _page_of(request: web.Request, rows: Sequence[T], per_page: int, *parameters: str) -> ui_views.Page[T]:
+def _select_table_page(request: web.Request, rows: Sequence[T], per_page: int, *parameters: str) -> ui_views.Page[T]:
     """Return the page of a table. The first of the query `parameters` that is present has the page number."""
     text = next((request.query[name] for name in parameters if name in request.query), None)
-    return ui_views.page_of(rows, number(text, 1), per_page)
+    return ui_views.paginate_rows(rows, parse_int_or_default(text, 1), per_page)
 
 
-def _displayed_job(cluster: Cluster, entity_id: str) -> Job | None:
+def _find_displayed_job(cluster: Cluster, entity_id: str) -> Job | None:
     """Return the job of a detail page. An application's page shows only that application, because a driver can have several."""
-    application = cluster.application(entity_id)
+    application = cluster.find_application(entity_id)
     return Job(application, (application,)) if application is not None else find_job(cluster, entity_id)
 
 
-def _job_page(prefix: str, _: web.Request, form: Form) -> str:
+def _job_page_path(prefix: str, _: web.Request, form: Form) -> str:
     return prefix + quote(form.get("id", [""])[0], safe="")
 
 
-def _outcome(error: NotAlive) -> str:
+def _describe_request_outcome(error: NotAlive) -> str:
     """Return the sentence that says whether a rejected request may have taken effect."""
-    return repeat_advice(error) or " No action was taken."
+    return retry_advice(error) or " No action was taken."
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,62 +188,62 @@ class MasterPages:
         self.daemon = daemon
         self.pages = pages
         self.progress = progress
-        self.stderr = StderrCache(partial(stderr_tail, daemon))
+        self.stderr = StderrCache(partial(fetch_stderr_tail, daemon))
         self.causes = FailureCauses(daemon)
         self._expected_hosts: set[str] | None = None
         self._cache: OrderedDict[tuple[object, ...], CachedPage] = OrderedDict()
 
-    def handler(self, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
+    def build_page_handler(self, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
         """Return a request handler that builds a page with `make`.
 
         If the master loses leadership during the build, the page could show changes that were never saved. The page is then built again.
         """
-        respond = stored_steps(self.daemon, partial(self.page, make))
+        respond = respond_in_steps_after_commit(self.daemon, partial(self.get_or_build_page, make))
 
-        async def handle(request: web.Request) -> web.StreamResponse:
-            await self.pages.load()
+        async def handle_page(request: web.Request) -> web.StreamResponse:
+            await self.pages.load_templates()
             return await respond(request)
 
-        return handle
+        return handle_page
 
-    def index_handler(self) -> Handler:
+    def build_overview_handler(self) -> Handler:
         """Return the handler of the overview. It reads conf/workers before it builds the page."""
-        respond = self.handler(self.index)
+        respond = self.build_page_handler(self.render_overview)
 
-        async def handle(request: web.Request) -> web.StreamResponse:
+        async def handle_overview(request: web.Request) -> web.StreamResponse:
             try:
-                entries = await asyncio.to_thread(workers_file.read_entries, self.daemon.settings.workers_file)
+                entries = await asyncio.to_thread(workers_file.read_worker_hosts, self.daemon.settings.workers_file)
             except OSError:  # `sparkd check` reports an unreadable file.
                 entries = None
-            self._expected_hosts = None if entries is None else expected_workers.hosts_in([entries])
+            self._expected_hosts = None if entries is None else expected_workers.collect_expected_hosts([entries])
             return await respond(request)
 
-        return handle
+        return handle_overview
 
-    def job_handler(self, make: Callable[[web.Request], Steps[web.Response]], parameter: str) -> Handler:
+    def build_job_page_handler(self, make: Callable[[web.Request], Steps[web.Response]], parameter: str) -> Handler:
         """Return the handler of a job's page. It requests the stages and a failed driver's stderr before it builds the page."""
-        respond = self.handler(make)
+        respond = self.build_page_handler(make)
 
-        async def handle(request: web.Request) -> web.StreamResponse:
-            cluster = scope.cluster_of(self.daemon, request)
-            job = _displayed_job(cluster, request.query.get(parameter, "")) if cluster is not None else None
+        async def handle_job_page(request: web.Request) -> web.StreamResponse:
+            cluster = scope.visible_cluster(self.daemon, request)
+            job = _find_displayed_job(cluster, request.query.get(parameter, "")) if cluster is not None else None
             if job is not None and job.driver is not None:
-                await self.stderr.update(job.driver)
+                await self.stderr.refresh_if_stale(job.driver)
             if job is not None and job.application is not None:
-                await self.progress.timeline.refresh([job.application], STAGES_WAIT_S)
+                await self.progress.timeline.fetch_and_wait([job.application], STAGES_WAIT_S)
             return await respond(request)
 
-        return handle
+        return handle_job_page
 
-    def page(self, make: Callable[[web.Request], Steps[web.Response]], request: web.Request) -> Steps[web.Response]:
+    def get_or_build_page(self, make: Callable[[web.Request], Steps[web.Response]], request: web.Request) -> Steps[web.Response]:
         """Return a page from the cache, or build and cache it. Concurrent visitors then share the cost of rendering a large cluster."""
-        client = identity_of(request)  # A viewer's page has no arguments or kill buttons, and a submitter's only some users' work.
-        visible_owners = () if scope.sees_all(request) else (client.name, *client.manages)
+        client = request_identity(request)  # A viewer's page has no arguments or kill buttons, and a submitter's only some users' work.
+        visible_owners = () if scope.may_read_all_work(request) else (client.name, *client.manages)
         key = (request.path_qs, client.role, visible_owners, _has_session(request), client.single_sign_on)
         entry = self._cache.get(key)
-        status, cluster, version = self.daemon.status(), self.daemon.cluster(), self.daemon.version()
+        status, cluster, version = self.daemon.status(), self.daemon.cluster(), self.daemon.state_version()
         if entry is None or not entry.is_fresh(status, cluster, version, time.monotonic()):
-            answer, cost_s = yield from timed(make(request), time.monotonic)
+            answer, cost_s = yield from run_and_measure_time(make(request), time.monotonic)
             body = answer.body if isinstance(answer.body, bytes) else b""
             source = weakref.ref(cluster) if cluster is not None else None
             entry = CachedPage(status, source, version, time.monotonic(), cost_s, body, answer.headers, answer.status)
@@ -245,12 +253,14 @@ class MasterPages:
             self._cache.popitem(last=False)
         return web.Response(body=entry.body, status=entry.code, headers=entry.headers)
 
-    def _render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int = 200) -> Steps[web.Response]:
-        head = ui_head.masthead(self.daemon)
-        origins = tuple(sorted({ui_format.origin(link.web_ui) for link in head.masters if not link.me} - {""}))
+    def _render_template_steps(
+        self, request: web.Request, template: str, values: Mapping[str, Any], status: int = 200
+    ) -> Steps[web.Response]:
+        head = ui_head.build_page_header(self.daemon)
+        origins = tuple(sorted({ui_format.url_origin(link.web_ui) for link in head.masters if not link.me} - {""}))
         settings = self.pages.settings
         history_url = (settings.proxy or "") + HISTORY_PATH if settings.tls and settings.history_url else settings.history_url
-        return self.pages.render_steps(
+        return self.pages.render_template_steps(
             request,
             template,
             {
@@ -258,13 +268,13 @@ class MasterPages:
                 "head": head,
                 # The links to other masters lead to this page. A form's address accepts only POST.
                 "here": request.rel_url.raw_path_qs if request.method in ("GET", "HEAD") else "/",
-                "version": self.daemon.version(),
-                "masters_mark": masters_mark(self.daemon),
+                "version": self.daemon.state_version(),
+                "masters_mark": masters_fingerprint(self.daemon),
                 "peers": " ".join(origins),
                 "kill_enabled": settings.kill_enabled and _may_kill(request),
                 "has_session": _has_session(request),
                 # Such a browser has a login only at its proxy, which selects the leader.
-                "behind_proxy": identity_of(request).single_sign_on,
+                "behind_proxy": request_identity(request).single_sign_on,
                 "history_url": history_url if _may_read_history(request) else "",
                 **values,
             },
@@ -272,252 +282,268 @@ class MasterPages:
             origins,
         )
 
-    def render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int) -> web.Response:
+    def render_uncached_page(self, request: web.Request, template: str, values: Mapping[str, Any], status: int) -> web.Response:
         """Return a small page that is not cached."""
-        return finish(self._render(request, template, values, status))
+        return run_to_completion(self._render_template_steps(request, template, values, status))
 
-    def message(self, request: web.Request, status: HTTPStatus, title: str, text: str) -> web.Response:
+    def render_message_page(self, request: web.Request, status: HTTPStatus, title: str, text: str) -> web.Response:
         """Return an error page with a heading and a message."""
-        return finish(self._render(request, "message.html.j2", {"heading": title, "text": text}, status))
+        return run_to_completion(self._render_template_steps(request, "message.html.j2", {"heading": title, "text": text}, status))
 
-    def index(self, request: web.Request) -> Steps[web.Response]:
+    def render_overview(self, request: web.Request) -> Steps[web.Response]:
         """Return the status page."""
-        whole, cluster = self.daemon.cluster(), scope.cluster_of(self.daemon, request)
-        version = self.daemon.version()
-        view = (yield from ui_views.cluster_view_steps(cluster)) if cluster is not None else None
+        whole, cluster = self.daemon.cluster(), scope.visible_cluster(self.daemon, request)
+        version = self.daemon.state_version()
+        view = (yield from ui_views.build_cluster_view_steps(cluster)) if cluster is not None else None
         wanted = request.query.get("find", "")[:200]
-        filters = Filters.parse(request.query)
+        filters = Filters.from_query(request.query)
         values: dict[str, Any] = {
             # The browser reloads the page when the cluster's version differs from this value. The value was read before the page was built.
             # If the cluster changed during the build, the browser therefore reloads the page.
             "version": version,
             "view": None,
-            "facts": ui_head.facts(self.daemon.coordination(), self.daemon.settings.recovery),
-            "trouble": self.daemon.coordination().get("trouble", ""),
-            "set_aside": self.daemon.set_aside() if scope.sees_all(request) else (),
+            "facts": ui_head.format_election_details(self.daemon.coordination_status(), self.daemon.settings.recovery),
+            "trouble": self.daemon.coordination_status().get("trouble", ""),
+            "set_aside": self.daemon.quarantined_records() if scope.may_read_all_work(request) else (),
             "find": wanted,
             "filters": filters,
             "states": STATES,
         }
         if view is not None and cluster is not None and whole is not None:
-            found = yield from ui_views.find_steps(view, wanted)
-            jobs = yield from filters.apply(cluster, found.jobs)
+            found = yield from ui_views.search_cluster_view_steps(view, wanted)
+            jobs = yield from filters.select_matching_jobs(cluster, found.jobs)
             yield
-            running = _page_of(request, jobs.running, ui_views.JOB_ROWS, "drivers", "apps")
-            queued = _page_of(request, jobs.queued, ui_views.QUEUE_ROWS, "queue")
-            completed = _page_of(request, jobs.completed, ui_views.JOB_ROWS, "ended", "apps_ended")
-            self.progress.rows.request([job.application for job in running.rows if job.application], FETCHES_PER_PAGE)
+            running = _select_table_page(request, jobs.running, ui_views.JOB_ROWS, "drivers", "apps")
+            queued = _select_table_page(request, jobs.queued, ui_views.QUEUE_ROWS, "queue")
+            completed = _select_table_page(request, jobs.completed, ui_views.JOB_ROWS, "ended", "apps_ended")
+            self.progress.rows.start_fetches([job.application for job in running.rows if job.application], FETCHES_PER_PAGE)
             budget = Budget()
 
-            def make_row(job: Job) -> JobView:
-                progress = self.progress.rows.get(job.application) if job.application else None
-                return job_view(cluster, view, job, progress, _may_read_arguments(request, job.entity))
+            def build_job_row(job: Job) -> JobView:
+                progress = self.progress.rows.get_cached_progress(job.application) if job.application else None
+                return build_job_view(cluster, view, job, progress, _may_read_arguments(request, job.entity))
 
             for name, page in (("drivers", running), ("queue", queued), ("ended", completed)):
-                values[name] = page.of((yield from convert(page.rows, make_row, job_view_units, budget)))
+                values[name] = page.with_rows((yield from map_in_steps(page.rows, build_job_row, estimate_job_view_cost, budget)))
             yield
-            values["queue_usage"] = (yield from views.queue_usage(whole)) if cluster.policy.queues else {}
+            values["queue_usage"] = (yield from views.sum_usage_by_queue(whole)) if cluster.policy.queues else {}
             yield
-            values |= yield from self._attention_and_schedules(request, cluster, view.jobs, wanted, filters)
+            values |= yield from self._build_attention_and_schedules(request, cluster, view.jobs, wanted, filters)
             values |= {
                 "view": view,
-                "totals": ui_views.totals(view),
-                "queues": cluster.queues(),
-                "reservations": _page_of(request, cluster.reservations(), ui_views.HISTORY_ROWS, "reservations"),
-                "workers": _page_of(request, found.workers, ui_views.PAGE_ROWS, "workers"),
-                "why": (yield from explain_queued(cluster, whole, queued.rows)),
+                "totals": ui_views.compute_cluster_totals(view),
+                "queues": cluster.queue_statuses(),
+                "reservations": _select_table_page(request, cluster.reservation_statuses(), ui_views.HISTORY_ROWS, "reservations"),
+                "workers": _select_table_page(request, found.workers, ui_views.PAGE_ROWS, "workers"),
+                "why": (yield from explain_queued_jobs(cluster, whole, queued.rows)),
             }
-        return (yield from self._render(request, "master.html.j2", values))
+        return (yield from self._render_template_steps(request, "master.html.j2", values))
 
-    def _attention_and_schedules(
+    def _build_attention_and_schedules(
         self, request: web.Request, cluster: Cluster, jobs: JobList, wanted: str, filters: Filters
     ) -> Steps[dict[str, object]]:
-        now_ms = wall_ms()
+        now_ms = unix_time_ms()
         statuses = yield from list_statuses(self.daemon, cluster)
         troubled: list[Status] = []
         others: list[Status] = []
         for status in statuses:
-            if not (wanted or filters) or schedule_views.matches(cluster, status, wanted, filters):
-                (troubled if attention.is_troubled(status, now_ms) else others).append(status)
+            if not (wanted or filters) or schedule_views.matches_search_and_filters(cluster, status, wanted, filters):
+                (troubled if attention.schedule_needs_attention(status, now_ms) else others).append(status)
             yield
-        page = _page_of(request, troubled + others, ui_views.JOB_ROWS, "schedules")
+        page = _select_table_page(request, troubled + others, ui_views.JOB_ROWS, "schedules")
         lists_masters = self.daemon.settings.recovery.mode in ("ZOOKEEPER", "FILESYSTEM")
         master_count = len({master.url for master in self.daemon.masters()}) if lists_masters else None
-        groups = yield from attention.find_job_groups(cluster, jobs, statuses, self.causes, now_ms)
-        groups += yield from attention.find_host_groups(cluster, self._expected_hosts, master_count)
+        groups = yield from attention.group_jobs_needing_attention(cluster, jobs, statuses, self.causes, now_ms)
+        groups += yield from attention.group_hosts_needing_attention(cluster, self._expected_hosts, master_count)
         return {
             "attention": groups,
             "schedule_states": Counter(status.state for status in statuses),
-            "schedules": page.of(tuple((status, schedule_views.latest_run(status)) for status in page.rows)),
+            "schedules": page.with_rows(tuple((status, schedule_views.latest_run(status)) for status in page.rows)),
         }
 
-    def driver(self, request: web.Request) -> Steps[web.Response]:
+    def render_driver_page(self, request: web.Request) -> Steps[web.Response]:
         """Return the page of a driver and its current application: /driver/?driverId=."""
-        return self._detail_page(request, "driver", request.query.get("driverId", ""), "driver.html.j2")
+        return self._render_job_page(request, "driver", request.query.get("driverId", ""), "driver.html.j2")
 
-    def application(self, request: web.Request) -> Steps[web.Response]:
+    def render_application_page(self, request: web.Request) -> Steps[web.Response]:
         """Return the page of one application: /app/?appId=."""
-        return self._detail_page(request, "application", request.query.get("appId", ""), "app.html.j2")
+        return self._render_job_page(request, "application", request.query.get("appId", ""), "app.html.j2")
 
-    def schedule(self, request: web.Request) -> Steps[web.Response]:
+    def render_schedule_page(self, request: web.Request) -> Steps[web.Response]:
         """Return the page of one schedule: /schedule/?name=."""
         name = request.query.get("name", "")
-        cluster = scope.cluster_of(self.daemon, request)
+        cluster = scope.visible_cluster(self.daemon, request)
         try:
             if cluster is None:
                 raise NotAlive(self.daemon.status(), self.daemon.leader())
             if name not in cluster.schedules:
-                return self.message(request, HTTPStatus.NOT_FOUND, "No such schedule", f"No schedule has the name {name[:100]!r}.")
+                return self.render_message_page(
+                    request, HTTPStatus.NOT_FOUND, "No such schedule", f"No schedule has the name {name[:100]!r}."
+                )
             schedule = self.daemon.schedules.status(name)
         except NotAlive:
-            return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader.")
+            return self.render_message_page(
+                request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader."
+            )
         values = {
             "schedule": schedule,
             "submission": visible_settings(cluster.schedules[name], request),
-            "history": schedule_views.build_history(cluster, schedule, self.causes, wall_ms()),
+            "history": schedule_views.build_run_history(cluster, schedule, self.causes, unix_time_ms()),
             "failure_codes": schedule_views.FAILURE_CODES,
-            "may_operate": self.pages.settings.kill_enabled and may_operate(identity_of(request), schedule.owner),
+            "may_operate": self.pages.settings.kill_enabled and may_kill_or_pause_work(request_identity(request), schedule.owner),
         }
-        return (yield from self._render(request, "schedule.html.j2", values))
+        return (yield from self._render_template_steps(request, "schedule.html.j2", values))
 
-    def _detail_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
-        whole, cluster = self.daemon.cluster(), scope.cluster_of(self.daemon, request)
+    def _render_job_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
+        whole, cluster = self.daemon.cluster(), scope.visible_cluster(self.daemon, request)
         if whole is None or cluster is None:
             text = "Drivers and applications are shown only on the leader."
-            return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", text)
-        ahead = yield from views.drivers_ahead(whole, entity_id)
-        job = _displayed_job(cluster, entity_id)
+            return self.render_message_page(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", text)
+        ahead = yield from views.count_drivers_ahead(whole, entity_id)
+        job = _find_displayed_job(cluster, entity_id)
         if job is None or kind != ("driver" if job.driver else "application"):
-            text = f"No {kind} has the id {ui_format.shorten(entity_id, 100)!r}. It may have been removed from the history."
-            return self.message(request, HTTPStatus.NOT_FOUND, f"No such {kind}", text)
+            text = f"No {kind} has the id {ui_format.truncate_with_ellipsis(entity_id, 100)!r}. It may have been removed from the history."
+            return self.render_message_page(request, HTTPStatus.NOT_FOUND, f"No such {kind}", text)
         application = job.application
-        row = job_row(cluster, job, wall_ms())
-        progress = self.progress.timeline.get(application) if application else None
-        messages = alerts(row, self._diagnose(cluster, job))
+        row = job_row(cluster, job, unix_time_ms())
+        progress = self.progress.timeline.get_cached_progress(application) if application else None
+        messages = collect_alert_messages(row, self._diagnose_job(cluster, job))
         values: dict[str, object] = {
             "job": row,
-            "driver": ui_views.find_driver(cluster, entity_id, _may_read_arguments(request, job.entity)),
-            "app": ui_views.find_application(cluster, application.id) if application else None,
+            "driver": ui_views.find_driver_row(cluster, entity_id, _may_read_arguments(request, job.entity)),
+            "app": ui_views.find_application_row(cluster, application.id) if application else None,
             "progress": progress,
-            "timeline": build_timeline(progress.stages if progress else (), wall_ms()),
+            "timeline": build_timeline(progress.stages if progress else (), unix_time_ms()),
             "alerts": messages,
-            "cannot_run": bool(cluster.size_warning(job.entity, job.applications)),
-            "why": [sentence for sentence in ui_views.reasons(cluster, entity_id, ahead) if sentence not in " ".join(messages)],
+            "cannot_run": bool(cluster.oversized_job_warning(job.entity, job.applications)),
+            "why": [sentence for sentence in ui_views.explain_job_state(cluster, entity_id, ahead) if sentence not in " ".join(messages)],
         }
         if job.driver is not None:
             values |= yield from self._driver_details(request, cluster, job.driver, job.applications)
-        return (yield from self._render(request, template, values))
+        return (yield from self._render_template_steps(request, template, values))
 
-    def _diagnose(self, cluster: Cluster, job: Job) -> list[str]:
+    def _diagnose_job(self, cluster: Cluster, job: Job) -> list[str]:
         """Return the causes of a job's failure or lack of executors, and its notices. They are too expensive for the overview's rows."""
         if isinstance(job.entity, Application):
-            return [cluster.application_warning(job.entity)]
+            return [cluster.application_executor_warning(job.entity)]
         causes = self._failure_causes(cluster, job.entity, job.applications)
-        notices = measurements.notices(cluster.workers, job.entity)
-        return [*causes, cluster.executor_warning(job.id, job.applications), *diagnosis.notice_messages(notices.texts, notices.omitted)]
+        notices = measurements.driver_notices(cluster.workers, job.entity)
+        return [
+            *causes,
+            cluster.driver_executor_warning(job.id, job.applications),
+            *diagnosis.format_driver_notices(notices.texts, notices.omitted),
+        ]
 
     def _failure_causes(self, cluster: Cluster, driver: Driver, applications: Sequence[Application]) -> Sequence[str]:
-        stderr = self.stderr.get(driver)
-        executor_causes = executor_failures.of_driver(driver, applications)
-        return diagnosis.combine(executor_causes, stderr.cause if stderr else "", cluster.heaps_mb(driver, applications))
+        stderr = self.stderr.get_cached_stderr(driver)
+        executor_causes = executor_failures.last_failure_for_driver(driver, applications)
+        return diagnosis.combine_failure_messages(
+            executor_causes, stderr.cause if stderr else "", cluster.job_heap_sizes_mb(driver, applications)
+        )
 
     def _driver_details(
         self, request: web.Request, cluster: Cluster, driver: Driver, applications: Sequence[Application]
     ) -> Steps[dict[str, object]]:
         linked = applications[::-1][:LINKED_APPLICATIONS]
-        rows = yield from convert(linked, lambda app: ui_views.application_row(app, {}, cluster), ui_views.application_row_units, Budget())
+        rows = yield from map_in_steps(
+            linked, lambda app: ui_views.application_row(app, {}, cluster), ui_views.estimate_application_row_cost, Budget()
+        )
         shows_settings = _may_read_arguments(request, driver)
         return {
-            "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
-            "stderr": self.stderr.get(driver),
+            "options": job_options.submitted_options(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
+            "stderr": self.stderr.get_cached_stderr(driver),
             "cause_is_known": driver.timed_out or bool(self._failure_causes(cluster, driver, applications)),
             "attempts": attempt_rows(driver),
-            "run": scheduled_run(cluster, driver),
+            "run": find_scheduled_run(cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }
 
     async def kill_driver(self, request: web.Request) -> web.Response:
         """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true is a sparkd extension."""
-        kill = partial(self._kill, "driverId", partial(scope.kill_driver, self.daemon, request))
-        return await self.submit_form(kill, partial(_job_page, "/driver/?driverId="), request)
+        kill = partial(self._apply_kill_form, "driverId", partial(scope.kill_driver, self.daemon, request))
+        return await self.check_and_apply_form(kill, partial(_job_page_path, "/driver/?driverId="), request)
 
     async def kill_application(self, request: web.Request) -> web.Response:
         """Handle POST /app/kill/ with the fields id and terminate."""
-        kill = partial(self._kill, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
-        return await self.submit_form(kill, partial(_job_page, "/app/?appId="), request)
+        kill = partial(self._apply_kill_form, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        return await self.check_and_apply_form(kill, partial(_job_page_path, "/app/?appId="), request)
 
     async def _rejection_reason(self, request: web.Request) -> str | None:
         """Return the reason to reject a state-changing request as CSRF or DNS rebinding, or None to accept it."""
         web_settings = self.daemon.settings.web
         public_url = web_settings.proxy or ""
-        why, host = ui_guard.cross_site_error(request.headers, public_url), ui_guard.host_to_verify(request.headers)
+        why, host = ui_guard.cross_site_error(request.headers, public_url), ui_guard.host_for_rebinding_check(request.headers)
         if why is not None or not host:
             return why
         known = {self.daemon.settings.host, self.daemon.address().host, web_settings.public_host, *web_settings.allowed_hosts}
         known.add(urlsplit(public_url).hostname or "")
-        if ui_guard.matches_host(host, known) or ui_guard.matches_host(host, await asyncio.to_thread(own_names)):
+        if ui_guard.is_known_host(host, known) or ui_guard.is_known_host(host, await asyncio.to_thread(resolve_own_host_names)):
             return None
         return ui_guard.unknown_host_error(host)
 
-    async def submit_form(
+    async def check_and_apply_form(
         self, apply: Callable[[web.Request, Form], Awaitable[web.Response]], page: Callable[[web.Request, Form], str], request: web.Request
     ) -> web.Response:
         """Pass a form to `apply`, unless another site has sent the form or the web UI's actions are disabled.
 
         `page` returns the path of the page that has the form. A standby links to that page on the leader.
         """
-        await self.pages.load()
+        await self.pages.load_templates()
         why = await self._rejection_reason(request)
         if why is not None:
-            return self.message(request, HTTPStatus.FORBIDDEN, "Request rejected", f"{why} No action was taken.")
+            return self.render_message_page(request, HTTPStatus.FORBIDDEN, "Request rejected", f"{why} No action was taken.")
         if not self.pages.settings.kill_enabled:
-            return self.message(
+            return self.render_message_page(
                 request, HTTPStatus.FORBIDDEN, "Actions are disabled", "spark.ui.killEnabled is false on this master. No action was taken."
             )
         form = await read_form(request)
         try:
             return await apply(request, form)
         except NotAlive as error:
-            values = {"heading": "Not the leader", "text": f"{error}.{_outcome(error)}", "here": page(request, form)}
-            return self.render(request, "message.html.j2", values, HTTPStatus.SERVICE_UNAVAILABLE)
+            values = {"heading": "Not the leader", "text": f"{error}.{_describe_request_outcome(error)}", "here": page(request, form)}
+            return self.render_uncached_page(request, "message.html.j2", values, HTTPStatus.SERVICE_UNAVAILABLE)
         except NotDurable as error:
-            return self.message(
-                request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{repeat_advice(error) or ' Try again.'}"
+            return self.render_message_page(
+                request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{retry_advice(error) or ' Try again.'}"
             )
 
-    async def _kill(self, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]], request: web.Request, form: Form) -> web.Response:
+    async def _apply_kill_form(
+        self, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]], request: web.Request, form: Form
+    ) -> web.Response:
         wanted = form.get("id", [""])[0]
         if not wanted or form.get("terminate", [""])[0] != "true":
-            return self.message(
+            return self.render_message_page(
                 request, HTTPStatus.BAD_REQUEST, "Invalid request", "The form needs the fields id and terminate=true. No action was taken."
             )
         answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
         if not answer.ok:
-            return self.message(request, HTTPStatus.CONFLICT, "Kill failed", answer.message)
+            return self.render_message_page(request, HTTPStatus.CONFLICT, "Kill failed", answer.message)
         raise web.HTTPSeeOther(f"{'../' if request.path.endswith('/') else './'}?{parameter}={quote(wanted, safe='')}")
 
-    async def decommission(self, request: web.Request) -> web.Response:
+    async def decommission_workers(self, request: web.Request) -> web.Response:
         """Handle POST /workers/kill?host=a&host=b. As in Spark, 404 means no worker matches, and 405 means the client is not allowed."""
         why = await self._rejection_reason(request)
         if why is not None:
-            return plain(HTTPStatus.FORBIDDEN, f"{why} No action was taken.")
+            return plain_text_response(HTTPStatus.FORBIDDEN, f"{why} No action was taken.")
         rule = self.pages.settings.decommission_allowed
         if not ui_guard.may_decommission(rule, request.remote, request.headers):
-            return plain(
+            return plain_text_response(
                 HTTPStatus.METHOD_NOT_ALLOWED,
                 f"Decommissioning is not allowed from {request.remote}: spark.master.ui.decommission.allow.mode is {rule}.",
             )
         hosts = tuple(host for host in (*request.query.getall("host", []), *(await read_form(request)).get("host", [])) if host)
         if not hosts:
-            return plain(HTTPStatus.BAD_REQUEST, "No host was given. Use POST /workers/kill/?host=NAME, and repeat host= for more hosts.")
+            return plain_text_response(
+                HTTPStatus.BAD_REQUEST, "No host was given. Use POST /workers/kill/?host=NAME, and repeat host= for more hosts."
+            )
         try:
             answer = await self.daemon.decommission(hosts)
         except NotAlive as error:
-            return plain(
+            return plain_text_response(
                 HTTPStatus.SERVICE_UNAVAILABLE,
-                f"{error}. Leader: {error.leader.web_ui if error.leader else 'unknown'}.{_outcome(error)}",
+                f"{error}. Leader: {error.leader.web_ui if error.leader else 'unknown'}.{_describe_request_outcome(error)}",
             )
         except NotDurable as error:
-            return plain(HTTPStatus.SERVICE_UNAVAILABLE, f"The state store write failed: {error}{repeat_advice(error)}")
-        return plain(HTTPStatus.OK if answer.ok else HTTPStatus.NOT_FOUND, answer.message)
+            return plain_text_response(HTTPStatus.SERVICE_UNAVAILABLE, f"The state store write failed: {error}{retry_advice(error)}")
+        return plain_text_response(HTTPStatus.OK if answer.ok else HTTPStatus.NOT_FOUND, answer.message)

@@ -19,11 +19,11 @@ from urllib.parse import parse_qs
 from aiohttp import web
 
 from ... import __version__
-from ...core.submitter import user_of
+from ...core.submitter import parse_submitter_name
 from ...settings import WebSettings
-from ...util.clock import wall_ms
+from ...util.clock import unix_time_ms
 from ..responses import BadBody, read_body
-from ..steps import Budget, Steps, convert, finish
+from ..steps import Budget, Steps, map_in_steps, run_to_completion
 from . import formatting as ui_format
 from . import views as ui_views
 
@@ -45,16 +45,16 @@ class Assets:
         self.files = {path.name: (path.read_bytes(), TYPES[path.suffix]) for path in sorted(directory.iterdir()) if path.suffix in TYPES}
         self.mark = hashlib.sha256(b"".join(body for body, _ in self.files.values())).hexdigest()[:12]
 
-    def url(self, root: str, name: str) -> str:
+    def static_file_url(self, root: str, name: str) -> str:
         """Return a static file's URL. `root` is the relative path from the current page to the UI root."""
         return f"{root}static/{name}?v={self.mark}"
 
 
-def add_static(app: web.Application) -> Assets:
+def add_static_route(app: web.Application) -> Assets:
     """Add the /static/NAME route and return the assets that it serves."""
     assets = Assets()
 
-    async def static(request: web.Request) -> web.Response:
+    async def serve_static_file(request: web.Request) -> web.Response:
         found = assets.files.get(request.match_info["name"])
         if found is None:
             return web.Response(status=404, text="File not found.", headers={"X-Content-Type-Options": "nosniff"})
@@ -66,7 +66,7 @@ def add_static(app: web.Application) -> Assets:
             headers={"X-Content-Type-Options": "nosniff", "Cache-Control": "public, max-age=31536000, immutable" if same else "no-cache"},
         )
 
-    app.router.add_get("/static/{name}", static)
+    app.router.add_get("/static/{name}", serve_static_file)
     return assets
 
 
@@ -79,81 +79,81 @@ class Pages:
         self._loaded = False
         self._loading = asyncio.Lock()
 
-    async def load(self) -> None:
+    async def load_templates(self) -> None:
         """Import Jinja and compile the templates in a thread, once. On the event loop, this work would block other tasks for 200 ms."""
         async with self._loading:
             if not self._loaded:
-                await asyncio.to_thread(self._compile)
+                await asyncio.to_thread(self._compile_templates)
                 self._loaded = True
 
-    def _compile(self) -> None:
-        for name in self.environment.list_templates():
-            self.environment.get_template(name)
+    def _compile_templates(self) -> None:
+        for name in self.jinja_environment.list_templates():
+            self.jinja_environment.get_template(name)
 
     @cached_property
-    def environment(self) -> Environment:
+    def jinja_environment(self) -> Environment:
         """The Jinja environment. It is created on first use, because creating it at startup would slow the daemon's start by 5%."""
         import jinja2
 
         environment = jinja2.Environment(
             loader=jinja2.FileSystemLoader(HERE / "templates"),
             autoescape=True,
-            finalize=ui_format.undirected,
+            finalize=ui_format.neutralize_bidi_controls,
             undefined=jinja2.StrictUndefined,
             auto_reload=False,
             trim_blocks=True,
             lstrip_blocks=True,
         )
         environment.filters |= {
-            "tone": ui_format.tone,
-            "span": ui_format.span,
-            "exact": ui_format.exact,
-            "iso": ui_format.iso,
-            "memory": ui_format.memory,
-            "size": ui_format.size,
+            "tone": ui_format.state_css_class,
+            "span": ui_format.format_duration,
+            "exact": ui_format.format_utc_time,
+            "iso": ui_format.format_iso_time,
+            "memory": ui_format.format_mebibytes,
+            "size": ui_format.format_bytes,
             "safe_url": ui_format.safe_url,
-            "shorten": ui_format.shorten,
-            "weekday": ui_format.weekday,
-            "split_options": ui_format.split_options,
-            "elide": ui_format.elide,
-            "minute": ui_format.minute,
-            "sentence": ui_format.sentence,
-            "exit_words": ui_views.exit_words,
-            "user_of": user_of,
+            "shorten": ui_format.truncate_with_ellipsis,
+            "weekday": ui_format.format_weekday,
+            "split_options": ui_format.split_around_cli_options,
+            "elide": ui_format.elide_middle,
+            "minute": ui_format.format_time_to_minute,
+            "sentence": ui_format.format_as_sentence,
+            "exit_words": ui_views.format_exit_code,
+            "user_of": parse_submitter_name,
         }
         environment.globals.update(
-            percent=ui_format.percent,
-            ago=ui_format.ago,
+            percent=ui_format.clamped_percent,
+            ago=ui_format.format_time_ago,
             product=f"sparkd {__version__}",
-            asset=self.assets.url,
+            asset=self.assets.static_file_url,
             assets_mark=self.assets.mark,
         )
         return environment
 
-    def render(
+    def render_template(
         self, request: web.Request, template: str, values: Mapping[str, Any], status: int = 200, origins: tuple[str, ...] = ()
     ) -> web.Response:
         """Render a template as a response. `origins` lists the other masters that the page's script may connect to."""
-        return finish(self.render_steps(request, template, values, status, origins))
+        return run_to_completion(self.render_template_steps(request, template, values, status, origins))
 
-    def render_steps(
+    def render_template_steps(
         self, request: web.Request, template: str, values: Mapping[str, Any], status: int = 200, origins: tuple[str, ...] = ()
     ) -> Steps[web.Response]:
         """Render a template as a response, yielding periodically so that a large page does not block the event loop."""
         depth = request.path.count("/") - 1
-        pieces = self.environment.get_template(template).generate(
+        pieces = self.jinja_environment.get_template(template).generate(
             {
                 "root": "../" * depth or "./",
                 "path": request.path,
                 "query_string": request.query_string,
                 "query": request.query,
-                "now_ms": wall_ms(),
+                "now_ms": unix_time_ms(),
                 "settings": self.settings,
                 "title": self.settings.title,
                 **values,
             }
         )
-        body = "".join((yield from convert(pieces, str, lambda piece: 3 + len(piece) // 10, Budget())))
+        body = "".join((yield from map_in_steps(pieces, str, lambda piece: 3 + len(piece) // 10, Budget())))
         policy = (
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'; "
             "frame-ancestors 'none'; connect-src " + " ".join(("'self'", *origins))
@@ -173,32 +173,32 @@ class Pages:
         )
 
 
-def own_names() -> frozenset[str]:
+def resolve_own_host_names() -> frozenset[str]:
     """Return this host's name and its aliases from DNS or /etc/hosts. This can block for seconds if DNS is unreachable."""
     name = socket.gethostname()
     try:
-        return _names_of(name)
+        return _resolve_host_aliases(name)
     except OSError:  # Failures are not cached, so the next call retries the lookup.
         return frozenset((name,))
 
 
 @functools.cache
-def _names_of(name: str) -> frozenset[str]:
+def _resolve_host_aliases(name: str) -> frozenset[str]:
     full, others, _ = socket.gethostbyaddr(name)
     return frozenset((name, full, *others))
 
 
-def number(text: str | None, otherwise: int) -> int:
+def parse_int_or_default(text: str | None, otherwise: int) -> int:
     """Parse a non-negative integer from a query parameter, or return `otherwise` if it is missing or invalid."""
     return int(text) if text is not None and text.isascii() and text.isdigit() and len(text) < 19 else otherwise
 
 
-def plain(status: int, text: str) -> web.Response:
+def plain_text_response(status: int, text: str) -> web.Response:
     """Return a one-line plain text response."""
     return web.Response(status=status, text=text + "\n", headers={"X-Content-Type-Options": "nosniff", "Cache-Control": "no-store"})
 
 
-async def with_slash(request: web.Request) -> web.StreamResponse:
+async def redirect_to_trailing_slash(request: web.Request) -> web.StreamResponse:
     """Redirect to the same path with a trailing slash, which relative links require."""
     name = request.path.rsplit("/", 1)[-1]
     raise web.HTTPFound(f"{name}/" + (f"?{request.query_string}" if request.query_string else ""))

@@ -18,12 +18,12 @@ Form = Mapping[str, Sequence[str]]
 Message = Callable[[web.Request, HTTPStatus, str, str], web.Response]
 
 
-def schedule_page(request: web.Request, _: Form) -> str:
+def schedule_page_path(request: web.Request, _: Form) -> str:
     """Return the path of the page that has a form."""
-    return f"/schedule/{_page_query(request)}"
+    return f"/schedule/{_schedule_query_string(request)}"
 
 
-def _page_query(request: web.Request) -> str:
+def _schedule_query_string(request: web.Request) -> str:
     return f"?{urlencode({'name': request.match_info['name']})}"
 
 
@@ -34,18 +34,18 @@ class ScheduleForms:
         self._actions = ScheduleActions(daemon)
         self._message = message
 
-    async def handle(self, request: web.Request, form: Form) -> web.Response:
+    async def handle_form(self, request: web.Request, form: Form) -> web.Response:
         """Apply the action in the path, and redirect to the schedule's page unless there is an error or a warning."""
         action = request.path.rpartition("/")[2]
         try:
-            warning = await self._apply(request, action, form)
+            warning = await self._apply_action(request, action, form)
         except ScheduleError as error:
             return self._message(request, HTTPStatus(error.status), f"Cannot {action} the schedule", str(error))
         if warning:
             return self._message(request, HTTPStatus.OK, "Accepted with a warning", warning)
-        raise web.HTTPSeeOther(f"../{_page_query(request)}")
+        raise web.HTTPSeeOther(f"../{_schedule_query_string(request)}")
 
-    async def _apply(self, request: web.Request, action: str, form: Form) -> str:
+    async def _apply_action(self, request: web.Request, action: str, form: Form) -> str:
         """Apply an action, and return its warning or ""."""
         if action == "pause":
             await self._actions.pause(request)
@@ -56,4 +56,4 @@ class ScheduleForms:
         if not time or not request_id:
             raise ScheduleError(400, "The form needs the fields for and request_id. No action was taken.")
         runs = backfills.Request(request_fingerprint(request_id), time, failed=".." in time, queue=True)
-        return (await self._actions.run(request, runs)).warning
+        return (await self._actions.request_runs(request, runs)).warning

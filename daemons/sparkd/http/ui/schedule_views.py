@@ -10,13 +10,13 @@ from datetime import datetime
 
 from ...core.cluster import Cluster
 from ...core.states import DriverState
-from ...core.submitter import user_of
+from ...core.submitter import parse_submitter_name
 from ...schedules import backfills
 from ...schedules.history import MISSED
-from ...schedules.status import Run, Status, format_time
+from ...schedules.status import Run, Status, format_time_in_schedule_zone
 from .. import search, views
 from . import formatting as ui_format
-from .failure_causes import Cause, FailureCauses, recorded_cause
+from .failure_causes import Cause, FailureCauses, describe_recorded_cause
 from .filters import Filters
 
 #: The codes of the problems that report a run's result.
@@ -29,7 +29,7 @@ AXIS_LABELS = 6
 MIN_BAR_PERCENT = 4.0
 
 
-def time_ms(run: Run) -> int:
+def scheduled_time_ms(run: Run) -> int:
     """Return a run's scheduled time in Unix ms."""
     return int(1000 * datetime.fromisoformat(run.scheduled_time).timestamp())
 
@@ -42,30 +42,34 @@ def latest_run(status: Status) -> Run | None:
     return latest
 
 
-def matches(cluster: Cluster, status: Status, wanted: str, filters: Filters) -> bool:
+def matches_search_and_filters(cluster: Cluster, status: Status, wanted: str, filters: Filters) -> bool:
     """Return whether a schedule matches the search and the filters. Its state and its queue include those of its latest run."""
     run = latest_run(status)
-    driver = cluster.driver(run.driver_id) if run else None
-    users = (status.owner, user_of(status.submitted_by))
+    driver = cluster.find_driver(run.driver_id) if run else None
+    users = (status.owner, parse_submitter_name(status.submitted_by))
     states = (status.state, run.state if run else "")
     queue = views.queue_name(cluster, driver) if driver else ""
     return (
-        search.matches(filters.name, status.name)
+        search.contains_all_words(filters.name, status.name)
         and filters.user in ("", *users)
         and filters.state in ("", *states)
         and filters.in_queue in ("", queue)
-        and search.matches(wanted, "\n".join((status.name, *users, *states, queue)))
+        and search.contains_all_words(wanted, "\n".join((status.name, *users, *states, queue)))
     )
 
 
-def cause_of(cluster: Cluster, run: Run, causes: FailureCauses | None) -> Cause:
+def find_run_failure_cause(cluster: Cluster, run: Run, causes: FailureCauses | None) -> Cause:
     """Return why a run did not succeed. Without `causes`, the result has no exception."""
     if run.state == MISSED:
         return Cause("No run started in time, for example because the previous run was still active or there was no leader.")
-    driver = cluster.driver(run.driver_id)
+    driver = cluster.find_driver(run.driver_id)
     if driver is None:
         return Cause("The driver is no longer in the cluster's history.")
-    return causes.get(driver, cluster.applications_of(driver.id)) if causes else Cause(recorded_cause(driver))
+    return (
+        causes.get_cause_and_start_fetch(driver, cluster.applications_of_driver(driver.id))
+        if causes
+        else Cause(describe_recorded_cause(driver))
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,16 +119,16 @@ class History:
     run_now: RunForm | None
 
 
-def build_history(cluster: Cluster, status: Status, causes: FailureCauses, now_ms: int) -> History:
+def build_run_history(cluster: Cluster, status: Status, causes: FailureCauses, now_ms: int) -> History:
     """Return the runs, the chart and the forms of a schedule's page."""
     schedule = cluster.schedules[status.name]
     pending = {run.scheduled_time for run in status.runs if run.driver_id in cluster.drivers} | {status.due_time}
-    pending.update(format_time(schedule, unix_s) for backfill in schedule.backfills for unix_s in backfill.times_s)
+    pending.update(format_time_in_schedule_zone(schedule, unix_s) for backfill in schedule.backfills for unix_s in backfill.times_s)
 
-    def form(first_time: str | None, time: str) -> RunForm | None:
+    def build_run_form(first_time: str | None, time: str) -> RunForm | None:
         if status.state == "BLOCKED" or time in pending:
             return None
-        return RunForm(f"{first_time}..{time}" if first_time else time, _request_id(status, time))
+        return RunForm(f"{first_time}..{time}" if first_time else time, _stable_run_request_id(status, time))
 
     fetched = [run for run in status.runs if run.state == DriverState.FAILED][:FETCHED_CAUSES]
     rows = []
@@ -134,33 +138,33 @@ def build_history(cluster: Cluster, status: Status, causes: FailureCauses, now_m
         rows.append(
             RunRow(
                 run,
-                has_page=cluster.driver(run.driver_id) is not None,
+                has_page=cluster.find_driver(run.driver_id) is not None,
                 active=active is not None,
                 duration_ms=max(0, now_ms - active.submitted_ms) if active else run.duration_ms,
-                cause=cause_of(cluster, run, causes if run in fetched else None) if has_cause else None,
-                repeat=form(run.first_missed_time, run.scheduled_time) if run in status.failures else None,
+                cause=find_run_failure_cause(cluster, run, causes if run in fetched else None) if has_cause else None,
+                repeat=build_run_form(run.first_missed_time, run.scheduled_time) if run in status.failures else None,
             )
         )
     run_now = None
     if not status.reason:  # The schedule is neither blocked nor waiting for the start of a run.
-        (newest_s,) = backfills.select_times(schedule, backfills.Request(id=""), now_ms // 1000)
-        run_now = form(None, format_time(schedule, newest_s))
-    scale_ms = _round_scale(max((row.duration_ms or 0 for row in rows), default=0))
+        (newest_s,) = backfills.select_run_times(schedule, backfills.Request(id=""), now_ms // 1000)
+        run_now = build_run_form(None, format_time_in_schedule_zone(schedule, newest_s))
+    scale_ms = _round_up_chart_scale(max((row.duration_ms or 0 for row in rows), default=0))
     successes = [run for run in status.runs if run.state == DriverState.FINISHED]
     durations = [run.duration_ms for run in successes if run.duration_ms is not None]
     median_ms = int(statistics.median(durations)) if durations else None
     failure = next((row for row in rows if row.run == status.current_failure), None)
     ended = sum(not row.active for row in rows)
-    return History(rows, _bars(rows, scale_ms), scale_ms, median_ms, len(successes), ended, failure, run_now)
+    return History(rows, _build_chart_bars(rows, scale_ms), scale_ms, median_ms, len(successes), ended, failure, run_now)
 
 
-def _round_scale(longest_ms: int) -> int:
+def _round_up_chart_scale(longest_ms: int) -> int:
     """Round a duration up to an even number of hours, minutes or seconds, so that the middle of the scale is also a round number."""
     unit_ms = next((unit_ms for unit_ms in (3_600_000, 60_000) if longest_ms > 2 * unit_ms), 1000)
     return 2 * unit_ms * math.ceil(longest_ms / (2 * unit_ms))
 
 
-def _request_id(status: Status, time: str) -> str:
+def _stable_run_request_id(status: Status, time: str) -> str:
     """Return an id that changes only with a deployment or with the next run for this time.
 
     A double click, a reload and a colleague's click on the same button then send one request, which the leader runs once.
@@ -169,14 +173,14 @@ def _request_id(status: Status, time: str) -> str:
     return f"web {status.deployed_ms} {time} {previous}"
 
 
-def _bars(rows: Sequence[RunRow], scale_ms: int) -> list[Bar]:
-    ordered = sorted(rows, key=lambda row: time_ms(row.run), reverse=True)
+def _build_chart_bars(rows: Sequence[RunRow], scale_ms: int) -> list[Bar]:
+    ordered = sorted(rows, key=lambda row: scheduled_time_ms(row.run), reverse=True)
     step = math.ceil(len(ordered) / AXIS_LABELS)
     shows_clock = len({row.run.scheduled_time[11:16] for row in ordered}) > 1
     bars = []
     for position, row in enumerate(ordered):
         moment = datetime.fromisoformat(row.run.scheduled_time)
         label = (f"{moment:%b} {moment.day}", f"{moment:%H:%M}") if shows_clock else (f"{moment:%b} {moment.day}",)
-        percent = 100.0 if row.run.state == MISSED else max(MIN_BAR_PERCENT, ui_format.percent(row.duration_ms or 0, scale_ms))
+        percent = 100.0 if row.run.state == MISSED else max(MIN_BAR_PERCENT, ui_format.clamped_percent(row.duration_ms or 0, scale_ms))
         bars.append(Bar(row, percent, label if position % step == 0 else ()))
     return bars

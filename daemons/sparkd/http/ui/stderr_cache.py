@@ -11,10 +11,10 @@ import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from ...core.crash_loop import in_crash_loop
+from ...core.crash_loop import is_in_crash_loop
 from ...core.entities import Driver
 from ...core.states import DriverState
-from ...util.clock import wall_ms
+from ...util.clock import unix_time_ms
 from ...util.tasks import Tasks
 from ..log_relay import Tail
 from . import formatting as ui_format
@@ -44,13 +44,13 @@ class _Entry:
     requested_s: float
 
 
-def _has_failed(driver: Driver) -> bool:
+def _has_driver_failed(driver: Driver) -> bool:
     return bool(driver.worker_id or driver.past) and (
-        driver.state in (DriverState.FAILED, DriverState.ERROR) or in_crash_loop(driver, wall_ms())
+        driver.state in (DriverState.FAILED, DriverState.ERROR) or is_in_crash_loop(driver, unix_time_ms())
     )
 
 
-def _key(driver: Driver) -> tuple[str, int, DriverState]:
+def _cache_key(driver: Driver) -> tuple[str, int, DriverState]:
     return driver.id, driver.attempt, driver.state
 
 
@@ -62,32 +62,32 @@ class StderrCache:
         self._entries: dict[tuple[str, int, DriverState], _Entry] = {}
         self._tasks = Tasks("stderr")
 
-    def get(self, driver: Driver) -> StderrView | None:
+    def get_cached_stderr(self, driver: Driver) -> StderrView | None:
         """Return the cached log, or None if the driver has not failed."""
-        if not _has_failed(driver):
+        if not _has_driver_failed(driver):
             return None
-        entry = self._entries.get(_key(driver))
+        entry = self._entries.get(_cache_key(driver))
         return entry.view if entry is not None else StderrView(pending=True)
 
-    async def update(self, driver: Driver) -> None:
+    async def refresh_if_stale(self, driver: Driver) -> None:
         """Start to fetch a failed driver's log unless it was requested recently, and wait up to WAIT_S for the result."""
-        key, now_s = _key(driver), self._now_s()
+        key, now_s = _cache_key(driver), self._now_s()
         previous = self._entries.get(key)
-        if not _has_failed(driver) or (previous is not None and now_s - previous.requested_s < REFRESH_S):
+        if not _has_driver_failed(driver) or (previous is not None and now_s - previous.requested_s < REFRESH_S):
             return
         self._entries.pop(key, None)
         entry = self._entries[key] = _Entry(previous.view if previous is not None else StderrView(pending=True), now_s)
         if len(self._entries) > DRIVERS_KEPT:
             del self._entries[next(iter(self._entries))]
-        await asyncio.wait([self._tasks.spawn(self._fill(entry, driver))], timeout=WAIT_S)
+        await asyncio.wait([self._tasks.spawn(self._fetch_into_entry(entry, driver))], timeout=WAIT_S)
 
-    async def _fill(self, entry: _Entry, driver: Driver) -> None:
+    async def _fetch_into_entry(self, entry: _Entry, driver: Driver) -> None:
         tail = await self._fetch(driver)
-        text, exception = (ui_format.log_text(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
+        text, exception = (ui_format.decode_log_for_display(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
         # The frames name the job's own files by their long paths on the worker.
         exception = re.sub(rf'(?m)^(  File ")[^"\n]*/{re.escape(driver.id)}/\d+/', r"\1", exception)
         entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause, is_copy=tail.is_copy)
 
     async def close(self) -> None:
         """Cancel the requests that are in progress."""
-        self._tasks.cancel()
+        self._tasks.cancel_all()

@@ -10,16 +10,16 @@ from typing import Generic, TypeVar
 
 from ...core import attempts, measurements, memory_limits, resources
 from ...core.cluster import Cluster
-from ...core.crash_loop import in_crash_loop
+from ...core.crash_loop import is_in_crash_loop
 from ...core.entities import Application, Driver, Worker
 from ...core.resources import Addresses
 from ...core.states import ApplicationState, DriverState
 from ...core.transitions import DriverEvent, Step
-from ...core.values import SCHEDULE_VARIABLE, DriverDescription, ProcessReport, Usage, exit_status
-from ...util.clock import wall_ms
+from ...core.values import SCHEDULE_VARIABLE, DriverDescription, ProcessReport, Usage, to_java_exit_status
+from ...util.clock import unix_time_ms
 from .. import search, views
 from ..jobs import Job, JobList, job_list
-from ..steps import Budget, Steps, convert, finish
+from ..steps import Budget, Steps, map_in_steps, run_to_completion
 from . import formatting as ui_format
 
 T = TypeVar("T")
@@ -49,12 +49,12 @@ class Page(Generic[T]):
     total: int = 0
     first: int = 0  # The 1-based position of the page's first row in the table.
 
-    def of(self, rows: tuple[U, ...]) -> Page[U]:
+    def with_rows(self, rows: tuple[U, ...]) -> Page[U]:
         """Return a copy of this page with different rows."""
         return Page(rows, self.number, self.pages, self.total, self.first)
 
 
-def page_of(rows: Sequence[T], number: int, per_page: int = PAGE_ROWS) -> Page[T]:
+def paginate_rows(rows: Sequence[T], number: int, per_page: int = PAGE_ROWS) -> Page[T]:
     """Return page `number` (1-based) of the rows. An out-of-range number selects the nearest page."""
     pages = max(1, -(-len(rows) // per_page))
     number = min(max(number, 1), pages)
@@ -74,13 +74,15 @@ class ResourceRow:
 
 def resource_rows(total: Addresses, unused: Addresses) -> tuple[ResourceRow, ...]:
     """Return a worker's custom resources."""
-    taken = resources.used(total, unused)
+    taken = resources.used_resource_addresses(total, unused)
     return tuple(
         ResourceRow(
-            ui_format.shorten(name, 40),
+            ui_format.truncate_with_ellipsis(name, 40),
             len(taken[name]),
             len(every),
-            ui_format.shorten(f"free: {', '.join(unused[name]) or 'none'}; allocated: {', '.join(taken[name]) or 'none'}", 500),
+            ui_format.truncate_with_ellipsis(
+                f"free: {', '.join(unused[name]) or 'none'}; allocated: {', '.join(taken[name]) or 'none'}", 500
+            ),
         )
         for name, every in total.items()
     )
@@ -206,7 +208,7 @@ class ApplicationRow:
     owner: str = ""
 
     @property
-    def highest_usage(self) -> Usage:
+    def highest_executor_usage(self) -> Usage:
         """The highest current memory and the highest peak memory of any one executor."""
         current_mb = max((each.usage.memory_mb for each in self.executors if each.usage and not each.final), default=0)
         return Usage(current_mb, self.usage.peak_memory_mb if self.usage else 0)
@@ -227,66 +229,68 @@ class ClusterView:
     workers_by_id: Mapping[str, WorkerRow] = field(default_factory=dict, compare=False, repr=False)  # A search does not filter these.
 
 
-def application_row_units(row: ApplicationRow) -> int:
+def estimate_application_row_cost(row: ApplicationRow) -> int:
     """Return the estimated CPU cost of `application_row`."""
     return ROW_UNITS + REASON_UNITS + 10 * len(row.executors)
 
 
-def driver_row_units(row: DriverRow) -> int:
+def estimate_driver_row_cost(row: DriverRow) -> int:
     """Return the estimated CPU cost of `driver_row`."""
     # Estimate the CPU cost of a row from the length of its command line (`what`). A truncated command line (with "…") counts as the full
     # 2000 characters that were processed, although redaction may have made `what` much shorter.
     return ROW_UNITS + 3 * (2000 if "…" in row.what else len(row.what))
 
 
-def cluster_view(cluster: Cluster) -> ClusterView:
+def build_cluster_view(cluster: Cluster) -> ClusterView:
     """Return the tables of the leader's status page."""
-    return finish(cluster_view_steps(cluster))
+    return run_to_completion(build_cluster_view_steps(cluster))
 
 
-def cluster_view_steps(cluster: Cluster) -> Steps[ClusterView]:
-    """Return the same result as `cluster_view`, but yield periodically so that the event loop is not blocked."""
-    workers = yield from convert(list(cluster.workers.values()), worker_row, lambda row: ROW_UNITS + row.drivers + row.executors, Budget())
+def build_cluster_view_steps(cluster: Cluster) -> Steps[ClusterView]:
+    """Return the same result as `build_cluster_view`, but yield periodically so that the event loop is not blocked."""
+    workers = yield from map_in_steps(
+        list(cluster.workers.values()), worker_row, lambda row: ROW_UNITS + row.drivers + row.executors, Budget()
+    )
     # Each scan has its own budget, so the end of one scan and the start of the next scan must not share a step.
     yield
     jobs = yield from job_list(cluster)
     yield
-    return ClusterView(tuple(sorted(workers, key=_unhealthy_first)), jobs, cluster, {row.id: row for row in workers})
+    return ClusterView(tuple(sorted(workers, key=_unhealthy_first_sort_key)), jobs, cluster, {row.id: row for row in workers})
 
 
-def find_driver(cluster: Cluster, driver_id: str, arguments: bool = True) -> DriverRow | None:
+def find_driver_row(cluster: Cluster, driver_id: str, arguments: bool = True) -> DriverRow | None:
     """Return a driver's row, or None if the id is unknown."""
-    driver = cluster.driver(driver_id)
-    return driver_row(driver, _worker_of(cluster, {driver.worker_id}), cluster, arguments) if driver is not None else None
+    driver = cluster.find_driver(driver_id)
+    return driver_row(driver, _worker_rows_by_id(cluster, {driver.worker_id}), cluster, arguments) if driver is not None else None
 
 
-def find_application(cluster: Cluster, app_id: str) -> ApplicationRow | None:
+def find_application_row(cluster: Cluster, app_id: str) -> ApplicationRow | None:
     """Return an application's row, or None if the id is unknown."""
-    application = cluster.application(app_id)
+    application = cluster.find_application(app_id)
     if application is None:
         return None
     wanted = {each.worker_id for each in application.executors.values()} | {each.worker_id for each in application.ended_executors}
-    return application_row(application, _worker_of(cluster, wanted), cluster)
+    return application_row(application, _worker_rows_by_id(cluster, wanted), cluster)
 
 
-def reasons(cluster: Cluster, entity_id: str, ahead: int | None = None) -> tuple[str, ...]:
+def explain_job_state(cluster: Cluster, entity_id: str, ahead: int | None = None) -> tuple[str, ...]:
     """Return the sentences that explain the state of a driver or application, for its detail page.
 
     The headline and the state history from Cluster.explain are omitted, because the page already shows them. The result is empty for a
     completed driver or application. `ahead` is the number of drivers that are queued before this driver.
     """
-    entity = cluster.driver(entity_id) or cluster.application(entity_id)
-    if entity is None or entity.state.final:
+    entity = cluster.find_driver(entity_id) or cluster.find_application(entity_id)
+    if entity is None or entity.state.is_final:
         return ()
-    sentences = cluster.explain(entity_id, ahead)
+    sentences = cluster.explain_entity_state(entity_id, ahead)
     return sentences[1 : len(sentences) - len(entity.story)]
 
 
-def _worker_of(cluster: Cluster, wanted: set[str]) -> dict[str, WorkerRow]:
+def _worker_rows_by_id(cluster: Cluster, wanted: set[str]) -> dict[str, WorkerRow]:
     return {worker_id: worker_row(cluster.workers[worker_id]) for worker_id in wanted if worker_id in cluster.workers}
 
 
-def _unhealthy_first(row: WorkerRow) -> tuple[int, str, int]:
+def _unhealthy_first_sort_key(row: WorkerRow) -> tuple[int, str, int]:
     order = {"UNKNOWN": 0, "DEAD": 1, "DECOMMISSIONED": 2}
     return order.get(row.state, 3 if row.set_aside else 4), row.host, row.port
 
@@ -307,10 +311,10 @@ def worker_row(worker: Worker) -> WorkerRow:
         last_heartbeat_ms=worker.last_heartbeat_ms,
         drivers=sum(ref.kind == "driver" for ref in worker.occupied),
         executors=sum(ref.kind == "executor" for ref in worker.occupied),
-        set_aside=ui_format.shorten(worker.set_aside, 500),
+        set_aside=ui_format.truncate_with_ellipsis(worker.exclusion_reason, 500),
         drained=info.drained,
         resources=resource_rows(info.resources, worker.resources_free) if info.resources else (),
-        usage=measurements.total(worker.samples.values()),
+        usage=measurements.total_usage(worker.samples.values()),
     )
 
 
@@ -321,8 +325,8 @@ def driver_row(driver: Driver, workers: Mapping[str, WorkerRow], cluster: Cluste
     return DriverRow(
         id=driver.id,
         number=driver.number,
-        name=ui_format.shorten(description.name, 200),
-        what=_display_command(description, arguments),
+        name=ui_format.truncate_with_ellipsis(description.name, 200),
+        what=_format_driver_command(description, arguments),
         kind=description.kind,
         state=str(driver.state),
         cores=description.cores,
@@ -338,35 +342,35 @@ def driver_row(driver: Driver, workers: Mapping[str, WorkerRow], cluster: Cluste
         runs=driver.runs,
         exit_code=driver.exit_code,
         last_exit_code=driver.last_exit_code,
-        message=ui_format.shorten(driver.message, 2000),
+        message=ui_format.truncate_with_ellipsis(driver.message, 2000),
         kill_requested=driver.kill_requested,
-        final=driver.state.final,
-        queued=driver.state.queued,
-        story=_history_rows(driver.story),
-        asks=resources.in_words(resources.needs_of(description.resource_amounts)),
-        resources=ui_format.shorten(resources.named(driver.resources), 300),
-        killed_by=ui_format.shorten(driver.killed_by, 200),
-        submitted_by=ui_format.shorten(description.submitted_by, 200),
+        final=driver.state.is_final,
+        queued=driver.state.is_queued,
+        story=_state_history_rows(driver.story),
+        asks=resources.format_resource_amounts(resources.to_hashable_amounts(description.resource_amounts)),
+        resources=ui_format.truncate_with_ellipsis(resources.format_resource_addresses(driver.resources), 300),
+        killed_by=ui_format.truncate_with_ellipsis(driver.killed_by, 200),
+        submitted_by=ui_format.truncate_with_ellipsis(description.submitted_by, 200),
         owner=description.owner,
-        crash_loop=in_crash_loop(driver, wall_ms()),
-        unconfirmed=attempts.warning(driver) if driver.past else "",
-        queue=_displayed_queue(cluster, driver) if cluster is not None else "",
-        usage=measurements.of_driver(cluster.workers if cluster is not None else {}, driver),
+        crash_loop=is_in_crash_loop(driver, unix_time_ms()),
+        unconfirmed=attempts.unconfirmed_attempts_warning(driver) if driver.past else "",
+        queue=_displayed_queue_name(cluster, driver) if cluster is not None else "",
+        usage=measurements.driver_usage(cluster.workers if cluster is not None else {}, driver),
     )
 
 
-def _displayed_queue(cluster: Cluster, entity: Driver | Application) -> str:
-    return ui_format.shorten(views.queue_name(cluster, entity), 100) if cluster.policy.queues else ""
+def _displayed_queue_name(cluster: Cluster, entity: Driver | Application) -> str:
+    return ui_format.truncate_with_ellipsis(views.queue_name(cluster, entity), 100) if cluster.policy.queues else ""
 
 
-def _display_command(description: DriverDescription, arguments: bool) -> str:
+def _format_driver_command(description: DriverDescription, arguments: bool) -> str:
     """Return the command, main class or program. Its arguments follow if `arguments` is true."""
     program = description.main_class if description.kind == "jvm" and description.main_class else description.resource
     words = description.argv if description.kind == "command" else (program, *description.arguments)
-    return ui_format.command_line(words if arguments else words[:1])
+    return ui_format.format_redacted_command(words if arguments else words[:1])
 
 
-def driver_result(cluster: Cluster, application: Application) -> str:
+def unsuccessful_driver_state(cluster: Cluster, application: Application) -> str:
     """Return the result of a FINISHED application's driver if it was no success, or else "".
 
     Spark marks an application as FINISHED whenever its driver exits. The result is the driver's state, FAILED if the driver was restarted
@@ -374,16 +378,16 @@ def driver_result(cluster: Cluster, application: Application) -> str:
     """
     if application.state is not ApplicationState.FINISHED or not application.description.driver_id:
         return ""
-    driver = cluster.driver(application.description.driver_id)
+    driver = cluster.find_driver(application.description.driver_id)
     if driver is None:
         return "UNKNOWN"
     if (driver.runs > 1 or driver.attempt > 1) and not 0 < driver.started_ms <= application.registered_ms:
         return "FAILED"
-    return str(driver.state) if driver.state.final and driver.state is not DriverState.FINISHED else ""
+    return str(driver.state) if driver.state.is_final and driver.state is not DriverState.FINISHED else ""
 
 
-def _history_rows(steps: Iterable[Step]) -> tuple[StepRow, ...]:
-    return tuple(StepRow(at_ms, after, ui_format.shorten(cause, 500)) for at_ms, _, after, cause in steps)
+def _state_history_rows(steps: Iterable[Step]) -> tuple[StepRow, ...]:
+    return tuple(StepRow(at_ms, after, ui_format.truncate_with_ellipsis(cause, 500)) for at_ms, _, after, cause in steps)
 
 
 def application_row(application: Application, workers: Mapping[str, WorkerRow], cluster: Cluster | None = None) -> ApplicationRow:
@@ -391,24 +395,24 @@ def application_row(application: Application, workers: Mapping[str, WorkerRow], 
     description = application.description
     sampled = cluster.workers if cluster is not None else {}
 
-    def url(worker_id: str) -> str:
+    def worker_web_ui_url(worker_id: str) -> str:
         return workers[worker_id].web_ui if worker_id in workers else ""
 
-    def host(worker_id: str) -> str:
+    def lookup_worker_host(worker_id: str) -> str:
         return workers[worker_id].host if worker_id in workers else ""
 
     executors = [
         ExecutorRow(
             each.id,
             each.worker_id,
-            url(each.worker_id),
+            worker_web_ui_url(each.worker_id),
             str(each.state),
             each.cores,
             each.memory_mb,
-            resources=ui_format.shorten(resources.named(each.resources), 300),
+            resources=ui_format.truncate_with_ellipsis(resources.format_resource_addresses(each.resources), 300),
             preempted_for=each.preempted_for,
-            usage=measurements.of_executor(sampled, application.id, each),
-            worker_host=host(each.worker_id),
+            usage=measurements.executor_usage(sampled, application.id, each),
+            worker_host=lookup_worker_host(each.worker_id),
         )
         for each in application.executors.values()
     ]
@@ -416,53 +420,55 @@ def application_row(application: Application, workers: Mapping[str, WorkerRow], 
         ExecutorRow(
             each.id,
             each.worker_id,
-            url(each.worker_id),
+            worker_web_ui_url(each.worker_id),
             str(each.state),
             each.cores,
-            memory_limits.executor_mb(application.shrunk or description.profile, each.cores) if len(application.profiles) == 1 else 0,
+            memory_limits.executor_memory_mb(application.shrunk or description.profile, each.cores)
+            if len(application.profiles) == 1
+            else 0,
             each.exit_code,
-            ui_format.shorten(each.message, 500),
+            ui_format.truncate_with_ellipsis(each.message, 500),
             True,
-            usage=measurements.of_executor(sampled, application.id, each),
-            worker_host=host(each.worker_id),
+            usage=measurements.executor_usage(sampled, application.id, each),
+            worker_host=lookup_worker_host(each.worker_id),
         )
         for each in application.ended_executors
     ]
     row = ApplicationRow(
         id=application.id,
-        name=ui_format.shorten(description.name, 200),
-        user=ui_format.shorten(description.user, 100),
+        name=ui_format.truncate_with_ellipsis(description.name, 200),
+        user=ui_format.truncate_with_ellipsis(description.user, 100),
         owner=description.owner,
         state=str(application.state),
-        cores=application.cores,
+        cores=application.current_or_final_cores,
         memory_mb=description.profile.memory_mb,
         submitted_ms=application.registered_ms,
         ended_ms=application.ended_ms,
         max_cores=description.max_cores,
         web_ui=ui_format.safe_url(description.web_ui),
-        message=ui_format.shorten(application.message, 2000),
-        problem=ui_format.shorten(application.problem, 500),
-        address=ui_format.shorten(description.address, 300),
-        spark_line=ui_format.shorten(description.spark_line, 20),
-        final=application.state.final,
+        message=ui_format.truncate_with_ellipsis(application.message, 2000),
+        problem=ui_format.truncate_with_ellipsis(application.problem, 500),
+        address=ui_format.truncate_with_ellipsis(description.address, 300),
+        spark_line=ui_format.truncate_with_ellipsis(description.spark_line, 20),
+        final=application.state.is_final,
         executors=tuple(executors + ended[::-1]),
-        story=_history_rows(application.story),
-        asks=resources.in_words(resources.needs_of(description.profile.resource_amounts)),
-        usage=measurements.of_application(sampled, application),
+        story=_state_history_rows(application.story),
+        asks=resources.format_resource_amounts(resources.to_hashable_amounts(description.profile.resource_amounts)),
+        usage=measurements.application_usage(sampled, application),
     )
     if cluster is None:
         return row
     default_limit = description.max_cores is None and cluster.policy.default_cores is not None
     # An application without a core limit always wants more executors, so its reason is shown only while it has none.
     lacks_executors = not application.executors or description.max_cores is not None or default_limit
-    driver = cluster.driver(description.driver_id)
+    driver = cluster.find_driver(description.driver_id)
     return replace(
         row,
         max_cores=cluster.policy.default_cores if default_limit else description.max_cores,
         default_limit=default_limit,
         driver_id=driver.id if driver is not None else "",
-        driver_result=driver_result(cluster, application),
-        queue=_displayed_queue(cluster, application),
+        driver_result=unsuccessful_driver_state(cluster, application),
+        queue=_displayed_queue_name(cluster, application),
         waiting=cluster.waiting_reason(application.id) if lacks_executors else "",
     )
 
@@ -484,11 +490,11 @@ class Totals:
     usage: Usage | None = None
 
 
-def totals(view: ClusterView) -> Totals:
+def compute_cluster_totals(view: ClusterView) -> Totals:
     """Compute the cluster-wide totals for the summary."""
     alive = [row for row in view.workers if row.state == "ALIVE"]
     restarted = [job.entity for job in view.jobs.running if isinstance(job.entity, Driver) and job.entity.recent_starts]
-    now_ms = wall_ms()
+    now_ms = unix_time_ms()
     return Totals(
         cores=sum(row.cores for row in alive),
         cores_used=sum(row.cores_used for row in alive),
@@ -499,8 +505,8 @@ def totals(view: ClusterView) -> Totals:
         jobs=Counter(job.entity.state for job in view.jobs.running),
         jobs_queued=len(view.jobs.queued),
         resources=_resource_totals(alive),
-        drivers_crash_looping=sum(in_crash_loop(each, now_ms) for each in restarted),
-        usage=measurements.total(row.usage for row in alive),
+        drivers_crash_looping=sum(is_in_crash_loop(each, now_ms) for each in restarted),
+        usage=measurements.total_usage(row.usage for row in alive),
     )
 
 
@@ -512,48 +518,48 @@ def _resource_totals(rows: Sequence[WorkerRow]) -> tuple[ResourceRow, ...]:
     return tuple(ResourceRow(name, *both) for name, both in sums.items())
 
 
-def find(view: ClusterView, text: str) -> ClusterView:
+def search_cluster_view(view: ClusterView, text: str) -> ClusterView:
     """Filter the view to rows whose id, name, program, host, state, user or queue contain all words of the text. "" matches all."""
-    return finish(find_steps(view, text))
+    return run_to_completion(search_cluster_view_steps(view, text))
 
 
-def find_steps(view: ClusterView, text: str) -> Steps[ClusterView]:
-    """Return the same result as `find`, but yield periodically so that the event loop is not blocked."""
+def search_cluster_view_steps(view: ClusterView, text: str) -> Steps[ClusterView]:
+    """Return the same result as `search_cluster_view`, but yield periodically so that the event loop is not blocked."""
     wanted, budget = text.strip(), Budget()
     if not wanted:
         return view
 
-    def matching(items: Sequence[T], describe: Callable[[T], str]) -> Steps[tuple[T, ...]]:
+    def select_matching_items(items: Sequence[T], describe: Callable[[T], str]) -> Steps[tuple[T, ...]]:
         found = []
         for item in items:
             description = describe(item)
-            if search.matches(wanted, description):
+            if search.contains_all_words(wanted, description):
                 found.append(item)
-            if budget.spend(8 + len(description) // (100 if description.isascii() else 10)):
+            if budget.spend_and_check_exhausted(8 + len(description) // (100 if description.isascii() else 10)):
                 yield
         return tuple(found)
 
-    cluster, now_ms = view.cluster, wall_ms()
+    cluster, now_ms = view.cluster, unix_time_ms()
 
-    def queue(each: Driver | Application) -> str:
-        return _displayed_queue(cluster, each) if cluster is not None else ""
+    def queue_search_text(each: Driver | Application) -> str:
+        return _displayed_queue_name(cluster, each) if cluster is not None else ""
 
-    def driver(each: Driver) -> str:
-        state = f"{each.state} crash loop" if each.recent_starts and in_crash_loop(each, now_ms) else each.state
+    def driver_search_text(each: Driver) -> str:
+        state = f"{each.state} crash loop" if each.recent_starts and is_in_crash_loop(each, now_ms) else each.state
         description = each.description
-        names = f"{description.name}\n{each.title}\n{description.environment.get(SCHEDULE_VARIABLE, '')}"
-        return f"{each.id}\n{names}\n{state}\n{each.worker_address}\n{description.submitted_by}\n{queue(each)}"
+        names = f"{description.name}\n{each.display_title}\n{description.environment.get(SCHEDULE_VARIABLE, '')}"
+        return f"{each.id}\n{names}\n{state}\n{each.worker_address}\n{description.submitted_by}\n{queue_search_text(each)}"
 
-    def application(each: Application) -> str:
-        return f"{each.id}\n{each.description.name}\n{each.description.user}\n{each.state}\n{queue(each)}"
+    def application_search_text(each: Application) -> str:
+        return f"{each.id}\n{each.description.name}\n{each.description.user}\n{each.state}\n{queue_search_text(each)}"
 
-    def job(each: Job) -> str:
-        return "\n".join([driver(each.driver) if each.driver else "", *map(application, each.applications)])
+    def job_search_text(each: Job) -> str:
+        return "\n".join([driver_search_text(each.driver) if each.driver else "", *map(application_search_text, each.applications)])
 
-    workers = yield from matching(view.workers, lambda row: f"{row.id}\n{row.host}:{row.port}\n{row.state}")
-    running = yield from matching(view.jobs.running, job)
-    queued = yield from matching(view.jobs.queued, job)
-    completed = yield from matching(view.jobs.completed, job)
+    workers = yield from select_matching_items(view.workers, lambda row: f"{row.id}\n{row.host}:{row.port}\n{row.state}")
+    running = yield from select_matching_items(view.jobs.running, job_search_text)
+    queued = yield from select_matching_items(view.jobs.queued, job_search_text)
+    completed = yield from select_matching_items(view.jobs.completed, job_search_text)
     return replace(view, workers=workers, jobs=JobList(running, queued, completed))
 
 
@@ -586,8 +592,8 @@ def process_row(report: ProcessReport, described: Mapping[str, str]) -> ProcessR
         kind=report.ref.kind,
         owner=report.ref.owner,
         number=report.ref.number,
-        name=ui_format.shorten(described.get("name", ""), 200),
-        what=ui_format.command_line(ui_format.words(described.get("command", "")), 500),
+        name=ui_format.truncate_with_ellipsis(described.get("name", ""), 200),
+        what=ui_format.format_redacted_command(ui_format.split_command_line(described.get("command", "")), 500),
         state="FAILED" if timed_out else report.state,
         cores=report.cores,
         memory_mb=report.memory_mb,
@@ -596,12 +602,12 @@ def process_row(report: ProcessReport, described: Mapping[str, str]) -> ProcessR
         exit_code=report.exit_code,
         message=report.message,
         runs=report.runs,
-        resources=ui_format.shorten(resources.named(report.resources), 300),
+        resources=ui_format.truncate_with_ellipsis(resources.format_resource_addresses(report.resources), 300),
         usage=report.usage,
     )
 
 
-def exit_words(code: int | None) -> str:
+def format_exit_code(code: int | None) -> str:
     """Format an exit code as Java reports it, with the signal name if a signal killed the process: "0" or "137 (SIGKILL)"."""
     if code is None:
         return ""
@@ -611,7 +617,7 @@ def exit_words(code: int | None) -> str:
         name = signal.Signals(-code).name
     except ValueError:
         name = f"signal {-code}"
-    return f"{exit_status(code)} ({name})"
+    return f"{to_java_exit_status(code)} ({name})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -626,6 +632,6 @@ class LogPage:
     newer: int | None
 
 
-def log_page(begin: int, end: int, total: int, length: int, first: int = 0) -> LogPage:
+def build_log_page_range(begin: int, end: int, total: int, length: int, first: int = 0) -> LogPage:
     """Return the page for bytes [begin, end) of a log of `total` bytes, with pages of `length` bytes. Bytes before `first` are gone."""
     return LogPage(begin, end, total, length, max(first, begin - length) if begin > first else None, end if end < total else None)

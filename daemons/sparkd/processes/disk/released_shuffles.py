@@ -15,7 +15,7 @@ from pathlib import Path
 
 from ...core.values import ProcessRef
 from ...shared import disk_space
-from ..files import Layout, read_json, write_private
+from ..files import Layout, read_json, write_private_json
 from . import job_dirs, scratch
 from .retention import measure_disk
 
@@ -26,29 +26,29 @@ log = logging.getLogger(__name__)
 RECENT_S = 3600.0
 
 
-def record(layout: Layout, ref: ProcessRef, directories: Sequence[str]) -> None:
+def record_block_directories(layout: Layout, ref: ProcessRef, directories: Sequence[str]) -> None:
     """Record a terminated executor's block directories, unless its application has finished. A failure is only logged."""
     try:
-        if directories and scratch.is_needed(layout, ref.owner):
-            write_private(layout.attempt(ref).with_name(f"{scratch.RELEASED}{ref.number}.json"), list(directories))
+        if directories and scratch.is_needed_by_application(layout, ref.owner):
+            write_private_json(layout.attempt_control_dir(ref).with_name(f"{scratch.RELEASED}{ref.number}.json"), list(directories))
     except OSError as error:
         log.warning("event=not_noted executor=%s why=%s", ref, error.strerror)
 
 
-@job_dirs.one_pass()
-def free_space(layout: Layout, roots: Sequence[str], now_s: float, launcher: str) -> None:
+@job_dirs.limit_removal_time()
+def free_disk_space(layout: Layout, roots: Sequence[str], now_s: float, launcher: str) -> None:
     """Delete shuffle files, oldest executor first, until the disks of the scratch `roots` have enough space. `now_s` is Unix time."""
-    if not any(_is_low(Path(root), recent=False) for root in roots or [str(layout.root)]):
+    if not any(_is_low_on_space(Path(root), recent=False) for root in roots or [str(layout.root)]):
         return
     records = []
-    for path in layout.runs.glob(f"*/{scratch.RELEASED}*.json"):
+    for path in layout.runs_dir.glob(f"*/{scratch.RELEASED}*.json"):
         with contextlib.suppress(OSError):  # The application can finish at any time.
             records.append((path.stat().st_mtime, path))
     for released_s, path in sorted(records):
         try:
             directories = [Path(text) for text in read_json(path)]
-            if any(_is_low(directory.parent, recent=now_s - released_s < RECENT_S) for directory in directories):
-                _delete(directories, launcher)
+            if any(_is_low_on_space(directory.parent, recent=now_s - released_s < RECENT_S) for directory in directories):
+                _delete_shuffle_files(directories, launcher)
                 path.unlink()
         except (OSError, ValueError, KeyError) as error:
             log.warning("event=not_cleaned record=%s why=%r", path, error)
@@ -56,16 +56,16 @@ def free_space(layout: Layout, roots: Sequence[str], now_s: float, launcher: str
                 os.utime(path)  # The executor then counts as recent, which delays the retry.
 
 
-def _is_low(directory: Path, recent: bool) -> bool:
+def _is_low_on_space(directory: Path, recent: bool) -> bool:
     try:
         total, free = measure_disk(directory)
     except OSError:
         return False
-    return not free.covers(disk_space.reserve(total) if recent else disk_space.early_reserve(total))
+    return not free.is_at_least(disk_space.output_cleanup_threshold(total) if recent else disk_space.shuffle_cleanup_threshold(total))
 
 
-def _delete(directories: Sequence[Path], launcher: str) -> None:
+def _delete_shuffle_files(directories: Sequence[Path], launcher: str) -> None:
     """Delete an executor's shuffle files on all disks, because a data file and its index can be on different disks."""
     for directory in filter(os.path.lexists, directories):
-        job_dirs.delete_matching(launcher, directory, "shuffle_*")
+        job_dirs.delete_matching_files(launcher, directory, "shuffle_*")
         log.info("event=shuffle_files_cleaned directory=%r why=low_disk_space", str(directory))

@@ -21,7 +21,7 @@ from pathlib import Path
 from ...core.values import ProcessRef
 from ...settings import WorkerSettings
 from ...util import shared_files
-from ..files import Layout, directory_name, owner_of, read_json, write_private
+from ..files import Layout, decode_directory_name, encode_directory_name, read_json, write_private_json
 from . import job_dirs, trees
 
 log = logging.getLogger(__name__)
@@ -35,25 +35,25 @@ DRIVER_PREFIX = f"{PREFIX}driver-"
 GONE = ".gone"  # Suffix of directories that are being removed.
 
 
-def roots_of(settings: WorkerSettings) -> tuple[str, ...]:
+def configured_roots(settings: WorkerSettings) -> tuple[str, ...]:
     """Return SPARK_LOCAL_DIRS of a worker, or its spark.local.dir (org.apache.spark.util.Utils.getConfiguredLocalDirs)."""
     base = "" if settings.environment_is_whole else os.environ.get("SPARK_LOCAL_DIRS", "")
     named = settings.environment.get("SPARK_LOCAL_DIRS") or base or settings.local_dir
     return tuple(root.strip() for root in named.split(",") if root.strip())
 
 
-def make(layout: Layout, app_id: str, roots: Sequence[str], prefix: str = PREFIX) -> tuple[str, ...]:
+def ensure_directories(layout: Layout, app_id: str, roots: Sequence[str], prefix: str = PREFIX) -> tuple[str, ...]:
     """Return the application's scratch directories, creating them if they are missing.
 
     `roots` holds the entries of SPARK_LOCAL_DIRS, and defaults to WORK_DIR/APP if empty. Unusable roots are skipped. Raises OSError if no
     root is usable.
     """
-    known = _read(layout.runs / directory_name(app_id))
+    known = _read_directory_list(layout.runs_dir / encode_directory_name(app_id))
     if known and all(path.is_dir() for path in known):
         return tuple(map(str, known))
     made: list[str] = []
     problem: OSError | None = None
-    own = layout.root / directory_name(app_id)
+    own = layout.root / encode_directory_name(app_id)
     for root in roots or (str(own),):
         try:
             Path(root).mkdir(parents=True, exist_ok=True)
@@ -65,99 +65,103 @@ def make(layout: Layout, app_id: str, roots: Sequence[str], prefix: str = PREFIX
         raise problem
     # A deleted directory must leave the record, or each later call would create another set.
     remaining = [path for path in known if os.path.lexists(path) or os.path.lexists(f"{path}{GONE}") or not os.access(path.parent, os.W_OK)]
-    write_private(layout.runs / directory_name(app_id) / RECORD, {"directories": [*map(str, remaining), *made]})
+    write_private_json(layout.runs_dir / encode_directory_name(app_id) / RECORD, {"directories": [*map(str, remaining), *made]})
     return tuple(made)
 
 
-def reader(settings: WorkerSettings) -> int | None:
+def shuffle_service_gid(settings: WorkerSettings) -> int | None:
     """Return the gid of a shuffle service that has one secret for each application, or None. Raises OSError."""
     return Path(settings.shuffle_secrets).stat().st_gid if settings.shuffle_secrets else None
 
 
-def share(layout: Layout, settings: WorkerSettings, ref: ProcessRef, dirs: Sequence[str], uid: int, secret: str) -> None:
+def grant_directory_access(layout: Layout, settings: WorkerSettings, ref: ProcessRef, dirs: Sequence[str], uid: int, secret: str) -> None:
     """Let the owner's account write to scratch directories, and let the shuffle service serve an executor's files. Raises OSError.
 
     The service (PerAppShuffle.java) reads the application's secret from the first line of a file, and its directories from the others.
     """
-    group = reader(settings) if ref.kind == "executor" else None
+    group = shuffle_service_gid(settings) if ref.kind == "executor" else None
     for path in map(Path, dirs):
-        if roots_of(settings):
-            job_dirs.allow_entering(path.parent)
-        job_dirs.share(path, uid, job_dirs.WRITE, group)
+        if configured_roots(settings):
+            job_dirs.allow_traversal(path.parent)
+        job_dirs.create_dir_with_acl(path, uid, job_dirs.WRITE, group)
     if group is not None:
-        file = Path(settings.shuffle_secrets, directory_name(ref.owner))
+        file = Path(settings.shuffle_secrets, encode_directory_name(ref.owner))
         with contextlib.suppress(FileExistsError):
-            (layout.runs / file.name / SECRET).symlink_to(file)
-        own = [os.path.realpath(path) for path in directories(layout, ref.owner) if job_dirs.uid_of(path, job_dirs.WRITE) == uid]
+            (layout.runs_dir / file.name / SECRET).symlink_to(file)
+        own = [
+            os.path.realpath(path)
+            for path in recorded_directories(layout, ref.owner)
+            if job_dirs.find_uid_with_access(path, job_dirs.WRITE) == uid
+        ]
         # The directory is setgid, so the file has the service's group.
-        shared_files.replace(file, "\n".join((secret, *own)), mode=0o640)
+        shared_files.replace_atomically(file, "\n".join((secret, *own)), mode=0o640)
 
 
-def directories(layout: Layout, app_id: str) -> tuple[Path, ...]:
+def recorded_directories(layout: Layout, app_id: str) -> tuple[Path, ...]:
     """Return the scratch directories recorded for an application."""
-    return _read(layout.runs / directory_name(app_id))
+    return _read_directory_list(layout.runs_dir / encode_directory_name(app_id))
 
 
-def exists(layout: Layout, owner: str) -> bool:
+def has_all_directories(layout: Layout, owner: str) -> bool:
     """Return whether a driver or application has scratch directories, and none of them is missing."""
-    known = directories(layout, owner)
+    known = recorded_directories(layout, owner)
     return bool(known) and all(path.is_dir() for path in known)
 
 
-def over(layout: Layout, app_id: str) -> None:
+def mark_application_finished(layout: Layout, app_id: str) -> None:
     """Mark an application as finished if it has scratch directories on this worker. Raises OSError."""
-    control = layout.runs / directory_name(app_id)
+    control = layout.runs_dir / encode_directory_name(app_id)
     if (control / RECORD).exists():
         (control / OVER).touch(mode=0o600)
 
 
-def is_over(layout: Layout, app_id: str) -> bool:
+def is_application_finished(layout: Layout, app_id: str) -> bool:
     """Return whether an application is marked as finished."""
-    return (layout.runs / directory_name(app_id) / OVER).exists()
+    return (layout.runs_dir / encode_directory_name(app_id) / OVER).exists()
 
 
-def is_needed(layout: Layout, app_id: str) -> bool:
+def is_needed_by_application(layout: Layout, app_id: str) -> bool:
     """Return whether an application has had executors on this worker and is not known to have finished."""
-    return (layout.runs / directory_name(app_id) / RECORD).exists() and not is_over(layout, app_id)
+    return (layout.runs_dir / encode_directory_name(app_id) / RECORD).exists() and not is_application_finished(layout, app_id)
 
 
 def unfinished_applications(layout: Layout) -> set[str]:
     """Return the applications that have scratch directories and are not known to have finished."""
-    owners = (owner_of(record.parent.name) for record in layout.runs.glob(f"*/{RECORD}") if any(record.parent.glob("e*")))
-    return {owner for owner in owners if not is_over(layout, owner)}
+    owners = (decode_directory_name(record.parent.name) for record in layout.runs_dir.glob(f"*/{RECORD}") if any(record.parent.glob("e*")))
+    return {owner for owner in owners if not is_application_finished(layout, owner)}
 
 
-def empty(layout: Layout, driver_id: str, launcher: str) -> None:
+def empty_driver_directories(layout: Layout, driver_id: str, launcher: str) -> None:
     """Delete the contents of a driver's scratch directories between two runs. A failure is logged. This blocks, so call it in a thread."""
-    for directory in directories(layout, driver_id):
+    for directory in recorded_directories(layout, driver_id):
         try:
             if not trees.is_directory(directory) or directory.lstat().st_uid != os.geteuid():
                 continue
-            if job_dirs.uid_of(directory, job_dirs.WRITE) is None:
+            if job_dirs.find_uid_with_access(directory, job_dirs.WRITE) is None:
                 for path in directory.iterdir():
-                    trees.remove(path)
+                    trees.remove_tree(path)
             elif any(directory.iterdir()):
-                job_dirs.as_owner(launcher, directory, "", "-mindepth", "1")
+                job_dirs.delete_as_owner(launcher, directory, "", "-mindepth", "1")
         except (OSError, RecursionError) as error:
             log.warning("event=not_cleaned directory=%s why=%s", directory, error)
 
 
-def remove(layout: Layout, app_id: str, launcher: str = "") -> None:
+def remove_app_directories(layout: Layout, app_id: str, launcher: str = "") -> None:
     """Remove an application's scratch directories. A failure is logged, and retried at the next worker start or cleanup."""
-    _remove(layout, layout.runs / directory_name(app_id), launcher)
+    _remove_recorded_directories(layout, layout.runs_dir / encode_directory_name(app_id), launcher)
 
 
-@job_dirs.one_pass()
-def sweep(layout: Layout, running: Container[str], launcher: str = "") -> None:
+@job_dirs.limit_removal_time()
+def remove_unused_directories(layout: Layout, running: Container[str], launcher: str = "") -> None:
     """Remove the scratch directories of finished or unknown applications, except for the application ids in `running`."""
-    for record in sorted(layout.runs.glob(f"*/{RECORD}")):
+    for record in sorted(layout.runs_dir.glob(f"*/{RECORD}")):
         control = record.parent
         gone = (control / OVER).exists() or not any(control.glob("e*"))
-        if gone and owner_of(control.name) not in running:
-            _remove(layout, control, launcher)
+        if gone and decode_directory_name(control.name) not in running:
+            _remove_recorded_directories(layout, control, launcher)
 
 
-def _read(control: Path) -> tuple[Path, ...]:
+def _read_directory_list(control: Path) -> tuple[Path, ...]:
     """Return the directories listed in local.json, or an empty tuple if the file is missing or corrupt."""
     try:
         found = read_json(control / RECORD)["directories"]
@@ -166,9 +170,9 @@ def _read(control: Path) -> tuple[Path, ...]:
         return ()
 
 
-def _remove(layout: Layout, control: Path, launcher: str) -> None:
+def _remove_recorded_directories(layout: Layout, control: Path, launcher: str) -> None:
     failed = False
-    paths = _read(control)
+    paths = _read_directory_list(control)
     with contextlib.suppress(OSError):
         (control / SECRET).readlink().unlink(missing_ok=True)
         (control / SECRET).unlink()
@@ -181,13 +185,13 @@ def _remove(layout: Layout, control: Path, launcher: str) -> None:
                 path.rename(gone)
             if not gone.is_dir() or (launcher and gone.lstat().st_uid != os.geteuid()):  # In /tmp, a job can create this name.
                 continue
-            if not job_dirs.remove(launcher, gone):
-                trees.remove(gone)
+            if not job_dirs.remove_job_dir(launcher, gone):
+                trees.remove_tree(gone)
             log.info("event=local_dir_removed directory=%s", path)
         except (OSError, RecursionError) as error:
             failed = True
             log.warning("event=not_cleaned directory=%s why=%s", path, getattr(error, "strerror", error))
-    if failed or _read(control) != paths:
+    if failed or _read_directory_list(control) != paths:
         return
     with contextlib.suppress(OSError):
         for path in (*control.glob(f"{RELEASED}*"), control / RECORD, control / OVER):

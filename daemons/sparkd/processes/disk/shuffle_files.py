@@ -30,7 +30,7 @@ OF_RDDS = "rdd_"
 ENTRIES_LIMIT = 4096  # Maximum array length accepted in a response.
 
 
-async def is_listening(port: int) -> bool:
+async def is_service_listening(port: int) -> bool:
     """Return whether a TCP connection to the local shuffle service port succeeds."""
     try:
         async with asyncio.timeout(TIMEOUT_S):
@@ -41,9 +41,9 @@ async def is_listening(port: int) -> bool:
         return False
 
 
-async def directories_of(port: int, app_id: str, executor: int, auth: SparkAuth | None = None) -> tuple[str, ...]:
+async def query_executor_directories(port: int, app_id: str, executor: int, auth: SparkAuth | None = None) -> tuple[str, ...]:
     """Query the service for an executor's directories, which are empty if it never registered. Raises OSError, TimeoutError, ValueError."""
-    request = frames.request_frame(1, bytes([ASK]) + _text(app_id) + struct.pack(">i", 1) + _text(str(executor)))
+    request = frames.encode_request_frame(1, bytes([ASK]) + _encode_string(app_id) + struct.pack(">i", 1) + _encode_string(str(executor)))
     async with asyncio.timeout(TIMEOUT_S):
         reader, writer = await asyncio.open_connection(HOST, port)
         try:
@@ -57,31 +57,31 @@ async def directories_of(port: int, app_id: str, executor: int, auth: SparkAuth 
                 cipher = client.cipher
             writer.write(request if cipher is None else cipher.encrypt(request))
             parser = frames.Parser()
-            while (frame := parser.next()) is None:
+            while (frame := parser.next_frame()) is None:
                 data = await reader.read(1 << 16)
                 if not data:
                     raise ConnectionResetError("the shuffle service closed the connection")
                 parser.feed(data if cipher is None else cipher.decrypt(data))
         finally:
             writer.close()
-    return () if frame.type == frames.RPC_FAILURE else directories(frame.body)
+    return () if frame.type == frames.RPC_FAILURE else parse_directories_response(frame.body)
 
 
-def directories(answer: bytes) -> tuple[str, ...]:
+def parse_directories_response(answer: bytes) -> tuple[str, ...]:
     """Return the paths in a LocalDirsForExecutors message. Raises ValueError."""
     try:
         if answer[0] != ANSWER:
             raise ValueError(f"the shuffle service responded with the unexpected message type {answer[0]}")
-        _, at = _texts(answer, 1)
+        _, at = _decode_string_array(answer, 1)
         (count,) = struct.unpack_from(">i", answer, at)
         if not 0 <= count <= ENTRIES_LIMIT:
             raise ValueError(f"the shuffle service reported an invalid number of executors: {count}")
-        return _texts(answer, at + 4 + 4 * count)[0]
+        return _decode_string_array(answer, at + 4 + 4 * count)[0]
     except (IndexError, struct.error):
         raise ValueError("the shuffle service's response is truncated") from None
 
 
-def remove_unserved(found: Sequence[str], within: Sequence[Path], keep_rdds: bool) -> int:
+def remove_unserved_files(found: Sequence[str], within: Sequence[Path], keep_rdds: bool) -> int:
     """Remove an executor's files that the shuffle service does not serve, and return the number of bytes freed.
 
     `found` lists the executor's directories. Any that is not directly inside one of the directories `within` is skipped.
@@ -107,7 +107,7 @@ def remove_unserved(found: Sequence[str], within: Sequence[Path], keep_rdds: boo
     return removed
 
 
-async def clean_after(
+async def clean_up_after_executor(
     port: int, app_id: str, executor: int, within: Sequence[Path], keep_rdds: bool, auth: SparkAuth | None = None, owner: Unit | None = None
 ) -> list[str]:
     """Remove a terminated executor's files, except those that the shuffle service serves.
@@ -116,15 +116,15 @@ async def clean_after(
     A failure is only logged. All remaining files are removed when the application finishes.
     """
     try:
-        found = await directories_of(port, app_id, executor, auth)
+        found = await query_executor_directories(port, app_id, executor, auth)
         if owner is not None:
             own = await asyncio.to_thread(lambda: {Path(os.path.realpath(one)) for one in within})
             kept = [*(f"*{suffix}" for suffix in SERVED), *([f"{OF_RDDS}*"] if keep_rdds else [])]
             conditions = ["-type", "f", *(word for pattern in kept for word in ("!", "-name", pattern))]
             paths = [text for text in map(os.path.normpath, found[: len(own)]) if Path(text).parent in own]
-            await job_dirs.delete(owner.socket, owner.account, paths, conditions)
+            await job_dirs.delete_as_account(owner.socket, owner.account, paths, conditions)
             return paths
-        removed = await asyncio.to_thread(remove_unserved, found, within, keep_rdds)
+        removed = await asyncio.to_thread(remove_unserved_files, found, within, keep_rdds)
     except (OSError, TimeoutError, ValueError) as error:
         log.warning("event=not_cleaned executor=%s/%d why=%r", app_id, executor, str(error) or "no response from the shuffle service")
         return []
@@ -133,12 +133,12 @@ async def clean_after(
     return []
 
 
-def _text(text: str) -> bytes:
+def _encode_string(text: str) -> bytes:
     raw = text.encode()
     return struct.pack(">i", len(raw)) + raw
 
 
-def _texts(data: bytes, at: int) -> tuple[tuple[str, ...], int]:
+def _decode_string_array(data: bytes, at: int) -> tuple[tuple[str, ...], int]:
     """Decode a string array (org.apache.spark.network.protocol.Encoders), and return it with its end offset.
 
     Raises ValueError, struct.error.

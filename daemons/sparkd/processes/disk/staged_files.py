@@ -38,11 +38,11 @@ _UUID = r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _SPARK_SCRATCH = re.compile(rf"(spark|blockmgr)-{_UUID}")
 
 
-def record_fetched(directory: Path, paths: Iterable[Path]) -> None:
+def record_fetched_files(directory: Path, paths: Iterable[Path]) -> None:
     """Record files that were downloaded into a driver's directory. Raises OSError."""
     for path in paths:
         with (directory / FETCHED).open("ab") as record:
-            entry, _ = _fetched_entries(directory, path, path.lstat())
+            entry, _ = _format_fetched_entries(directory, path, path.lstat())
             record.write(os.fsencode(entry) + b"\0")
 
 
@@ -54,47 +54,47 @@ def remove(kind: str, directory: str, *paths: str) -> None:
     real = Path(os.path.realpath(directory))
     trees.reject_mounts(real)
     if kind == "driver":
-        _remove_for_driver(real, paths)
+        _remove_driver_leftovers(real, paths)
     elif kind == "executor":
         for working in filter(trees.is_directory, (real, real / job_files.JOB)):
             _remove_executor_scratch(working, paths)
-            _remove_for_executor(working)
+            _remove_executor_leftovers(working)
     else:
         for path in real.iterdir():
-            trees.remove(path)
+            trees.remove_tree(path)
 
 
-def _remove_for_driver(directory: Path, outputs: Collection[str]) -> None:
+def _remove_driver_leftovers(directory: Path, outputs: Collection[str]) -> None:
     # Stored by 0.5.0 or earlier: scratch files in this directory, which was the driver's SPARK_LOCAL_DIRS.
     for path in _subdirectories(directory / "local"):
         if _SPARK_SCRATCH.fullmatch(path.name):
-            trees.remove(path)
+            trees.remove_tree(path)
     record = directory / job_files.STAGED
     if record.is_file() and not record.is_symlink():
         with record.open("r+b") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)  # A concurrent listing would report the deleted files as changes.
-            _remove_staged(directory, outputs)
+            _remove_unchanged_staged_files(directory, outputs)
 
 
-def _remove_staged(directory: Path, outputs: Collection[str]) -> None:
+def _remove_unchanged_staged_files(directory: Path, outputs: Collection[str]) -> None:
     """Delete a driver's unchanged files, and remove them from its record."""
-    root, staged = job_files.read_staged(directory)
+    root, staged = job_files.read_staged_record(directory)
     if not trees.is_directory(root):
         return
     staged_ns = (directory / job_files.STAGED).stat().st_mtime_ns
-    unchanged = _unchanged_fetched(directory) | {root / name for name in job_files.unchanged_files(directory)}
-    new, changed = job_files.all_changes(directory)
+    unchanged = _unchanged_fetched_files(directory) | {root / name for name in job_files.unchanged_files(directory)}
+    new, changed = job_files.list_all_changes(directory)
     # A restart downloads the program again, which is not a change by the program.
     changed = [name for name in changed if root / name not in unchanged]
     results = {root / name for name in (*new, *changed, *outputs)}
-    unneeded = _without_results(unchanged, results | _small_directories(root, (*new, *changed), unchanged))
+    unneeded = _exclude_result_files(unchanged, results | _small_result_directories(root, (*new, *changed), unchanged))
     if not unneeded:
         return
     with contextlib.suppress(OSError):  # A full disk must not prevent the deletion.
         (directory / STRIPPED).touch(exist_ok=False)
     kept = {name: state for name, state in staged.items() if state and root / name not in unneeded}
-    for link in _mark_and_delete(unneeded, directory, root):
-        kept[str(link.relative_to(root))] = job_files.state_of(link.lstat())
+    for link in _mark_incomplete_and_delete(unneeded, directory, root):
+        kept[str(link.relative_to(root))] = job_files.size_and_mtime(link.lstat())
     replacement = directory / f"{job_files.STAGED}.tmp"
     replacement.unlink(missing_ok=True)
     replacement.write_text(json.dumps([str(root.relative_to(directory)), kept]))
@@ -105,21 +105,21 @@ def _remove_staged(directory: Path, outputs: Collection[str]) -> None:
     result_sync.sync_path(str(directory))
 
 
-def _small_directories(root: Path, results: Collection[str], unchanged: Collection[Path]) -> set[Path]:
+def _small_result_directories(root: Path, results: Collection[str], unchanged: Collection[Path]) -> set[Path]:
     """Return the top-level directories that contain results, and whose unchanged files use at most SMALL_BYTES."""
     small = set()
     for top in {root / name.partition("/")[0] for name in results}:
-        if sum(found.st_size for path, found in trees.entries(top) if path in unchanged) <= SMALL_BYTES:
+        if sum(found.st_size for path, found in trees.walk_tree(top) if path in unchanged) <= SMALL_BYTES:
             small.add(top)
     return small
 
 
-def _mark_and_delete(files: Collection[Path], directory: Path, root: Path) -> list[Path]:
+def _mark_incomplete_and_delete(files: Collection[Path], directory: Path, root: Path) -> list[Path]:
     """Delete a driver's files, and return the INCOMPLETE links of the directories that remain.
 
     The links are created first. Otherwise, after an interruption, a fetch could replace the user's files with an incomplete directory.
     """
-    links = [parent / INCOMPLETE for parent in _writable_parents(files, {directory, root}) if parent.is_relative_to(root)]
+    links = [parent / INCOMPLETE for parent in _make_parents_writable(files, {directory, root}) if parent.is_relative_to(root)]
     for link in links:
         with contextlib.suppress(FileExistsError):
             link.symlink_to(os.devnull)
@@ -131,29 +131,29 @@ def _mark_and_delete(files: Collection[Path], directory: Path, root: Path) -> li
     return list(filter(Path.is_symlink, links))
 
 
-def _without_results(files: set[Path], results: set[Path]) -> set[Path]:
+def _exclude_result_files(files: set[Path], results: set[Path]) -> set[Path]:
     """Return the files that a client does not need to fetch `results` completely. A link in a result arrives as a copy of its target."""
     targets = {Path(os.path.realpath(result)) for result in results} - results
     for result in results:
-        targets.update(Path(os.path.realpath(path)) for path, found in trees.entries(result) if stat.S_ISLNK(found.st_mode))
+        targets.update(Path(os.path.realpath(path)) for path, found in trees.walk_tree(result) if stat.S_ISLNK(found.st_mode))
     if targets:  # The path to a target can contain further links.
         files = {path for path in files if not path.is_symlink()}
     needed = results | targets
     return {path for path in files if path.name != INCOMPLETE and needed.isdisjoint((path, *path.parents))}
 
 
-def _remove_for_executor(working: Path) -> None:
-    fetching = {working / name for name in _read_record(working / FETCHING)}
+def _remove_executor_leftovers(working: Path) -> None:
+    fetching = {working / name for name in _read_record_entries(working / FETCHING)}
     for path in fetching.intersection(working.iterdir()):
-        if not working_files.is_kept(path):
-            trees.remove(path)
+        if not working_files.is_kept_after_cleanup(path):
+            trees.remove_tree(path)
     # Spark unpacks the archives again for each isolated session.
     sessions = [path for path in _subdirectories(working) if re.fullmatch(_UUID, path.name)]
     for parent in (working, *sessions):
-        trees.remove(parent / PACKAGES)
+        trees.remove_tree(parent / PACKAGES)
     links = [path for path in working.iterdir() if path.is_symlink() and path.readlink() == Path(PROJECT, path.name)]
-    has_record = bool(_read_record(working / FETCHED))
-    _delete_files(_unchanged_fetched(working) if has_record else _unchanged_project(working, links), roots={working})
+    has_record = bool(_read_record_entries(working / FETCHED))
+    _delete_files(_unchanged_fetched_files(working) if has_record else _unchanged_project_files(working, links), roots={working})
     if has_record or links:
         # The record can be large. It keeps one empty entry, so that a repetition does not treat the executor as having no record.
         (working / FETCHED).unlink(missing_ok=True)
@@ -163,49 +163,49 @@ def _remove_for_executor(working: Path) -> None:
             link.unlink()
 
 
-def _unchanged_project(working: Path, links: Collection[Path]) -> set[Path]:
+def _unchanged_project_files(working: Path, links: Collection[Path]) -> set[Path]:
     """Return the project's unchanged files for an executor without the record FETCHED.
 
     Stored by 0.5.0 or earlier: executor directories without that record.
     ProjectFiles.java creates `links` after Spark has unpacked the project, and before any task starts.
     """
     linked_ns = min((link.lstat().st_mtime_ns for link in links), default=0)
-    entries = trees.entries(working / PROJECT)
-    return {path for path, found in entries if stat.S_ISREG(found.st_mode) and not job_files.changed_after(found, linked_ns)}
+    entries = trees.walk_tree(working / PROJECT)
+    return {path for path, found in entries if stat.S_ISREG(found.st_mode) and not job_files.has_changed_since(found, linked_ns)}
 
 
 def _remove_executor_scratch(working: Path, application_scratch: Collection[str]) -> None:
     parents = {Path(os.path.realpath(path)) for path in application_scratch}
-    for path in map(Path, _read_record(working / SCRATCH)):
+    for path in map(Path, _read_record_entries(working / SCRATCH)):
         if path.parent in parents and _SPARK_SCRATCH.fullmatch(path.name):
             with contextlib.suppress(FileNotFoundError):  # The worker may be removing the scratch of the whole application.
-                trees.remove(path)
+                trees.remove_tree(path)
 
 
-def _unchanged_fetched(directory: Path) -> set[Path]:
+def _unchanged_fetched_files(directory: Path) -> set[Path]:
     """Return the files that match their entry in FETCHED. No path of the record is opened, because it could lead through a link."""
-    recorded = set(_read_record(directory / FETCHED))
+    recorded = set(_read_record_entries(directory / FETCHED))
     if not recorded:
         return set()
     recorded_ns = (directory / FETCHED).lstat().st_mtime_ns
     unchanged = set()
-    for path, found in trees.entries(directory):
-        if stat.S_ISDIR(found.st_mode) or job_files.changed_after(found, recorded_ns):
+    for path, found in trees.walk_tree(directory):
+        if stat.S_ISDIR(found.st_mode) or job_files.has_changed_since(found, recorded_ns):
             continue
         # The record's time advances with each download, so only an entry's own change time reveals a change between two downloads.
-        if not recorded.isdisjoint(_fetched_entries(directory, path, found)):
+        if not recorded.isdisjoint(_format_fetched_entries(directory, path, found)):
             unchanged.add(path)
     return unchanged
 
 
-def _fetched_entries(directory: Path, path: Path, found: os.stat_result) -> tuple[str, str]:
+def _format_fetched_entries(directory: Path, path: Path, found: os.stat_result) -> tuple[str, str]:
     """Return a file's entry in FETCHED with and without CTIME_MS. Stored by 0.6.0 or earlier: the second form."""
     state = f"{found.st_size} {found.st_mtime_ns // 1_000_000}"
     name = f"./{path.relative_to(directory)}"
     return f"{state} {found.st_ctime_ns // 1_000_000} {name}", f"{state} {name}"
 
 
-def _read_record(path: Path) -> list[str]:
+def _read_record_entries(path: Path) -> list[str]:
     """Return a record's complete entries."""
     if path.is_symlink() or not path.is_file():
         return []
@@ -216,7 +216,7 @@ def _subdirectories(directory: Path) -> list[Path]:
     return list(filter(trees.is_directory, directory.iterdir())) if trees.is_directory(directory) else []
 
 
-def _writable_parents(files: Collection[Path], roots: Collection[Path]) -> list[Path]:
+def _make_parents_writable(files: Collection[Path], roots: Collection[Path]) -> list[Path]:
     """Make the files' parent directories below `roots` writable, and return them. A directory precedes its own parent."""
     parents: set[Path] = set()
     for path in files:
@@ -232,7 +232,7 @@ def _writable_parents(files: Collection[Path], roots: Collection[Path]) -> list[
 
 def _delete_files(files: Collection[Path], roots: Collection[Path]) -> None:
     """Delete files, their bytecode, and the directories below `roots` that become empty."""
-    parents = _writable_parents(files, roots)
+    parents = _make_parents_writable(files, roots)
     for path in files:
         path.unlink(missing_ok=True)
     for parent in (*parents, *roots):

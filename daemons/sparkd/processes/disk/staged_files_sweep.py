@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ...core.values import ProcessRef
 from .. import control_dir
-from ..files import Layout, owner_of
+from ..files import Layout, decode_directory_name
 from ..launching import staging
 from ..runs import Run, run_directories
 from . import job_dirs, scratch, staged_files, temporary, trees, working_files
@@ -20,98 +20,100 @@ log = logging.getLogger(__name__)
 
 #: This file in a process's control directory shows that its leftovers are deleted.
 DONE = "reclaimed"
-#: The files of a control directory that `sweep_forgotten` needs. They contain no secrets.
+#: The files of a control directory that `clean_up_pre_reset_processes` needs. They contain no secrets.
 _RECORDS = frozenset((DONE, temporary.RECORD, scratch.RECORD, scratch.SECRET))
 
 
-def reclaim(layout: Layout, ref: ProcessRef, launcher: str) -> None:
+def clean_up_terminated_process(layout: Layout, ref: ProcessRef, launcher: str) -> None:
     """Delete a terminated process's leftovers. A failure is logged, and `sweep` retries it. This blocks, so call it in a thread."""
-    logs = layout.process(ref.owner, ref.number)
-    attempt = layout.attempt(ref)
+    logs = layout.process_work_dir(ref.owner, ref.number)
+    attempt = layout.attempt_control_dir(ref)
     if not trees.is_directory(logs):
         return
     try:
-        with _keeping_age(logs):
+        with _preserve_mtime(logs):
             _remove_leftovers(layout, ref, launcher)
-        with contextlib.suppress(FileNotFoundError), _keeping_age(attempt):
+        with contextlib.suppress(FileNotFoundError), _preserve_mtime(attempt):
             (attempt / DONE).touch()
             os.utime(attempt / DONE, (0, 0))  # The newest file in this directory determines the process's age.
     except Exception as error:  # A job controls the contents of its records, and must not be able to stop a sweep.
         log.warning("event=not_cleaned directory=%s why=%r", logs, error)
 
 
-def discard_preparation(layout: Layout, ref: ProcessRef, launcher: str) -> None:
+def delete_unstarted_driver_files(layout: Layout, ref: ProcessRef, launcher: str) -> None:
     """Delete the files of a driver that never started, because a power cut may have truncated them. Raises OSError. This blocks."""
-    logs = layout.process(ref.owner, ref.number)
-    if trees.is_directory(logs) and _never_started(layout.attempt(ref), logs):
-        reclaim(layout, ref, launcher)
+    logs = layout.process_work_dir(ref.owner, ref.number)
+    if trees.is_directory(logs) and _was_never_started(layout.attempt_control_dir(ref), logs):
+        clean_up_terminated_process(layout, ref, launcher)
 
 
-@job_dirs.one_pass()
-def sweep(layout: Layout, has_terminated: Callable[[ProcessRef], bool], launcher: str) -> None:
-    """Call `reclaim` for each terminated process that still needs it."""
-    for attempt in sorted(layout.runs.glob("*/[de][0-9]*")):
-        if not (attempt / DONE).exists() and has_terminated(layout.ref(attempt)):
-            reclaim(layout, layout.ref(attempt), launcher)
+@job_dirs.limit_removal_time()
+def clean_up_terminated_processes(layout: Layout, has_terminated: Callable[[ProcessRef], bool], launcher: str) -> None:
+    """Call `clean_up_terminated_process` for each terminated process that still needs it."""
+    for attempt in sorted(layout.runs_dir.glob("*/[de][0-9]*")):
+        if not (attempt / DONE).exists() and has_terminated(layout.process_ref_from_dir(attempt)):
+            clean_up_terminated_process(layout, layout.process_ref_from_dir(attempt), launcher)
 
 
-def keep_only_records(layout: Layout) -> None:
-    """Delete the processes' control files for a reset, except those that `sweep_forgotten` needs."""
-    for path in [*layout.runs.glob("*/*/*"), *filter(Path.is_file, layout.runs.glob("*/*"))]:
+def prune_control_files_for_reset(layout: Layout) -> None:
+    """Delete the processes' control files for a reset, except those that `clean_up_pre_reset_processes` needs."""
+    for path in [*layout.runs_dir.glob("*/*/*"), *filter(Path.is_file, layout.runs_dir.glob("*/*"))]:
         if path.name not in _RECORDS:
             with contextlib.suppress(OSError):
-                trees.remove(path)
+                trees.remove_tree(path)
 
 
-@job_dirs.one_pass()
-def sweep_forgotten(layout: Layout, launcher: str) -> None:
+@job_dirs.limit_removal_time()
+def clean_up_pre_reset_processes(layout: Layout, launcher: str) -> None:
     """Delete the leftovers and scratch files of the processes that ran before a reset. Their logs and outputs stay."""
-    for forgotten in control_dir.forgotten_layouts(layout):
-        temporary.sweep(forgotten, (), launcher)
-        for control in sorted(forgotten.runs.glob("*")):
-            if (layout.runs / control.name).exists():  # A restored cluster can use the same id again.
+    for forgotten in control_dir.archived_layouts(layout):
+        temporary.remove_unused_tmp_dirs(forgotten, (), launcher)
+        for control in sorted(forgotten.runs_dir.glob("*")):
+            if (layout.runs_dir / control.name).exists():  # A restored cluster can use the same id again.
                 continue
-            scratch.remove(forgotten, owner_of(control.name), launcher)
-        sweep(forgotten, lambda ref: not layout.attempt(ref).exists(), launcher)
+            scratch.remove_app_directories(forgotten, decode_directory_name(control.name), launcher)
+        clean_up_terminated_processes(forgotten, lambda ref: not layout.attempt_control_dir(ref).exists(), launcher)
 
 
 def _remove_leftovers(layout: Layout, ref: ProcessRef, launcher: str) -> None:
-    logs = layout.process(ref.owner, ref.number)
+    logs = layout.process_work_dir(ref.owner, ref.number)
     directory, unit = job_dirs.writable_directory(launcher, logs)
     kind: str = ref.kind
     if ref.kind == "driver":
         if unit is not None:
-            trees.remove(logs / job_dirs.UPLOADS)
+            trees.remove_tree(logs / job_dirs.UPLOADS)
         staging.remove_downloads(logs, launcher)
-        paths = working_files.unfetched(logs)
-        if _never_started(layout.attempt(ref), logs):
+        paths = working_files.list_unfetched_outputs(logs)
+        if _was_never_started(layout.attempt_control_dir(ref), logs):
             kind = "unstarted"
     else:
-        paths = [str(path) for path in scratch.directories(layout, ref.owner)]
+        paths = [str(path) for path in scratch.recorded_directories(layout, ref.owner)]
     arguments = (kind, str(directory.absolute()), *paths)
     if unit is None:
         staged_files.remove(*arguments)
     elif any(directory.iterdir()):
         program = f"import sys; sys.path.insert(0, sys.argv[1]); from {staged_files.__name__} import remove; remove(*sys.argv[2:])"
-        job_dirs.run_removal(unit, (sys.executable, "-I", "-S", "-Xutf8", "-c", program, str(Path(__file__).parents[3]), *arguments))
+        job_dirs.run_removal_command(
+            unit, (sys.executable, "-I", "-S", "-Xutf8", "-c", program, str(Path(__file__).parents[3]), *arguments)
+        )
 
 
-def _never_started(attempt: Path, logs: Path) -> bool:
+def _was_never_started(attempt: Path, logs: Path) -> bool:
     """Return whether the control files and the logs show that a process's command never ran."""
     if not (attempt / "about.json").exists():  # The control files may have been deleted.
         return False
-    log_files = list(filter(working_files.is_kept, logs.iterdir()))
+    log_files = list(filter(working_files.is_kept_after_cleanup, logs.iterdir()))
     runs = run_directories(attempt)
     if not runs:
         return not log_files
     # The shim creates empty logs before it starts the command.
     if any(path.lstat().st_size for path in log_files):
         return False
-    return all(number == 1 and Run(control).never_started() for number, _, control in runs)
+    return all(number == 1 and Run(control).was_never_started() for number, _, control in runs)
 
 
 @contextlib.contextmanager
-def _keeping_age(directory: Path) -> Iterator[None]:
+def _preserve_mtime(directory: Path) -> Iterator[None]:
     """Restore a directory's modification time after the block, because the retention time starts there."""
     before = directory.stat()
     try:

@@ -25,45 +25,45 @@ SYSTEM = "/tmp"  # noqa: S108 Each directory gets a random name.
 PATH_BYTES = 60
 
 
-def make(attempt: Path, settings: WorkerSettings, uid: int | None) -> Path | None:
+def create_tmp_dir(attempt: Path, settings: WorkerSettings, uid: int | None) -> Path | None:
     """Replace a process's directory with a new one on the first usable disk. `uid` is its owner's account. Return None if all fail."""
-    remove(attempt, settings.launcher)
-    name, disks = PREFIX + secrets.token_hex(4), scratch.roots_of(settings)
+    remove_tmp_dir(attempt, settings.launcher)
+    name, disks = PREFIX + secrets.token_hex(4), scratch.configured_roots(settings)
     chosen = (settings.tmp_dir, settings.environment.get("TMPDIR", ""))
     for root in filter(None, (*chosen, *random.sample(disks, len(disks)), os.environ.get("TMPDIR"), SYSTEM)):
         path = Path(root, name).absolute()
         try:
             if root in disks:
                 path.parent.mkdir(parents=True, exist_ok=True)
-                if root not in chosen and not _is_suitable(path):
+                if root not in chosen and not _is_usable_as_tmp_dir(path):
                     continue
                 if uid is not None:
-                    job_dirs.allow_entering(path.parent)
+                    job_dirs.allow_traversal(path.parent)
             if not disk_problem(path.parent, FREE_BYTES):
-                _create(attempt, path, uid)
+                _create_and_record_dir(attempt, path, uid)
                 return path
         except OSError as error:
             log.warning("event=tmp_dir_not_usable directory=%s why=%s", root, error.strerror)
     return None
 
 
-def _is_suitable(path: Path) -> bool:
+def _is_usable_as_tmp_dir(path: Path) -> bool:
     """Return whether sockets, shell scripts and the JVM's native libraries work in a directory."""
     return len(bytes(path)) <= PATH_BYTES and " " not in str(path) and not os.statvfs(path.parent).f_flag & getattr(os, "ST_NOEXEC", 0)
 
 
-def _create(attempt: Path, path: Path, uid: int | None) -> None:
+def _create_and_record_dir(attempt: Path, path: Path, uid: int | None) -> None:
     path.mkdir(mode=0o700)  # This fails if another account has taken the name.
     try:
         (attempt / RECORD).write_bytes(bytes(path))
         if uid is not None:
-            job_dirs.share(path, uid, job_dirs.WRITE)
+            job_dirs.create_dir_with_acl(path, uid, job_dirs.WRITE)
     except OSError:
         path.rmdir()
         raise
 
 
-def _recorded(attempt: Path) -> Path | None:
+def _read_recorded_path(attempt: Path) -> Path | None:
     with contextlib.suppress(OSError):
         path = Path(os.fsdecode((attempt / RECORD).read_bytes()))
         if path.name.startswith(PREFIX) and not path.is_symlink() and path.lstat().st_uid == os.geteuid():
@@ -71,33 +71,33 @@ def _recorded(attempt: Path) -> Path | None:
     return None
 
 
-def renew(attempt: Path, launcher: str) -> bool:
+def empty_tmp_dir(attempt: Path, launcher: str) -> bool:
     """Empty a process's directory for its next run. Return False if the process needs a new directory."""
     with contextlib.suppress(OSError):
-        if path := _recorded(attempt):
-            uid = job_dirs.uid_of(path, job_dirs.WRITE)
-            remove(attempt, launcher)
-            _create(attempt, path, uid)
+        if path := _read_recorded_path(attempt):
+            uid = job_dirs.find_uid_with_access(path, job_dirs.WRITE)
+            remove_tmp_dir(attempt, launcher)
+            _create_and_record_dir(attempt, path, uid)
             return True
     return False
 
 
-def remove(attempt: Path, launcher: str) -> None:
-    """Remove a process's directory. A failure is logged, and `sweep` retries it. This blocks, so call it in a thread."""
-    path = _recorded(attempt)
+def remove_tmp_dir(attempt: Path, launcher: str) -> None:
+    """Remove a process's directory. A failure is logged, and `remove_unused_tmp_dirs` retries it. This blocks, so call it in a thread."""
+    path = _read_recorded_path(attempt)
     try:
         if path and not any(path.iterdir()):  # An empty directory needs no unit of the launcher.
             path.rmdir()
-        elif path and not job_dirs.remove(launcher, path):
-            trees.remove(path)
+        elif path and not job_dirs.remove_job_dir(launcher, path):
+            trees.remove_tree(path)
         (attempt / RECORD).unlink(missing_ok=True)
     except (OSError, RecursionError) as error:
         log.warning("event=not_cleaned directory=%s why=%s", path, getattr(error, "strerror", error))
 
 
-@job_dirs.one_pass()
-def sweep(layout: Layout, active: Collection[ProcessRef], launcher: str) -> None:
+@job_dirs.limit_removal_time()
+def remove_unused_tmp_dirs(layout: Layout, active: Collection[ProcessRef], launcher: str) -> None:
     """Remove the directories of terminated processes. `active` must be the live collection, which can grow meanwhile."""
-    attempts = {record.parent for record in layout.runs.glob(f"*/[de]*/{RECORD}")}
-    for attempt in attempts - set(map(layout.attempt, list(active))):
-        remove(attempt, launcher)
+    attempts = {record.parent for record in layout.runs_dir.glob(f"*/[de]*/{RECORD}")}
+    for attempt in attempts - set(map(layout.attempt_control_dir, list(active))):
+        remove_tmp_dir(attempt, launcher)

@@ -14,7 +14,7 @@ from pathlib import Path
 MOUNTS = Path("/proc/self/mounts")
 
 
-def entries(directory: Path) -> Iterator[tuple[Path, os.stat_result]]:
+def walk_tree(directory: Path) -> Iterator[tuple[Path, os.stat_result]]:
     """Yield a directory and everything below it, without following links. A directory is yielded before it is read."""
     pending = [directory]
     while pending:
@@ -38,13 +38,13 @@ def reject_mounts(directory: Path) -> None:
             raise OSError(errno.EBUSY, f"{os.fsdecode(point)} is a mount point; unmount it")
 
 
-def remove(path: Path) -> None:
+def remove_tree(path: Path) -> None:
     """Delete a file, link or directory of the caller's account, if it exists. Raises OSError, RecursionError."""
     if not is_directory(path):
         path.unlink(missing_ok=True)
         return
     reject_mounts(path)
-    for each, found in entries(path):
+    for each, found in walk_tree(path):
         if stat.S_ISDIR(found.st_mode) and ~found.st_mode & stat.S_IRWXU:  # Jobs can leave read-only directories.
             each.chmod(stat.S_IRWXU)
     shutil.rmtree(path)

@@ -14,7 +14,7 @@ ENABLED = f"{PREFIX}enabled"
 DIRECTORY = f"{PREFIX}dir"
 
 
-def extra_properties(driver_id: str, given: Mapping[str, str], defaults: Mapping[str, str]) -> dict[str, str]:
+def event_log_properties(driver_id: str, given: Mapping[str, str], defaults: Mapping[str, str]) -> dict[str, str]:
     """Return the event log properties to add to a driver's own properties.
 
     `given` holds the submitted properties, and `defaults` holds this host's spark-defaults.conf. If `given` omits spark.eventLog.enabled,
@@ -27,14 +27,14 @@ def extra_properties(driver_id: str, given: Mapping[str, str], defaults: Mapping
     merged = {**own, **given}
     if merged.get(ENABLED, "").strip().lower() != "true":
         return own
-    path = local_directory(merged.get(DIRECTORY, "/tmp/spark-events"))  # noqa: S108 Spark's own default
+    path = to_local_path(merged.get(DIRECTORY, "/tmp/spark-events"))  # noqa: S108 Spark's own default
     if path is None or path.is_dir():
         return own
     log.warning("event=no_event_log driver=%s directory=%s why=the directory does not exist on this host", driver_id, path)
     return own | {ENABLED: "false"}
 
 
-def local_directory(text: str) -> Path | None:
+def to_local_path(text: str) -> Path | None:
     """Return the local path for a path or file: URL, or None for a URL with any other scheme."""
     scheme, colon, rest = text.partition(":")
     if colon and "/" not in scheme:

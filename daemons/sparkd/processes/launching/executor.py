@@ -15,10 +15,10 @@ from ...core.values import ApplicationDescription, ProcessRef
 from ...rpc.spark.auth_settings import SECRET_VARIABLE
 from ...rpc.spark.messages import Command
 from ...shared import native_engine, writes_jar
-from ..discovery import RESOURCES_FILE, allocation
+from ..discovery import RESOURCES_FILE, format_resources_file
 from . import java
-from .launch import Launch, LaunchContext, LaunchError, base_environment, check, require_native_engine, with_tmp_dir
-from .security import authenticates
+from .launch import Launch, LaunchContext, LaunchError, add_tmp_dir_option, base_environment, require_native_engine, validate_exec_arguments
+from .security import enables_authentication
 from .staging import JOB_VARIABLE
 
 #: Matches options that enable RPC TLS, which sparkd does not support.
@@ -27,7 +27,7 @@ UNSUPPORTED_OPTIONS = re.compile(r"-D(spark\.ssl\.rpc\.enabled)=\s*true\s*", re.
 JAR = str(Path(__file__).resolve().with_name("sparkd-executor.jar"))
 
 
-def executor(
+def build_executor_launch(
     ref: ProcessRef,
     profile_id: int,
     cores: int,
@@ -48,7 +48,7 @@ def executor(
         if unsupported:
             raise LaunchError(f"executor {ref}: the application sets {unsupported[1]}=true, which this cluster does not support")
     # The executor must use the same cipher as its running driver, so the application's options stay and only the secret is supplied.
-    authenticated = authenticates(command.java_opts)
+    authenticated = enables_authentication(command.java_opts)
     if authenticated and not place.auth_secret:
         raise LaunchError(
             f"executor {ref}: the application sets spark.authenticate=true, but this worker has no secret; "
@@ -56,7 +56,7 @@ def executor(
         )
     url = f"{place.web_ui}/logPage/?appId={ref.owner}&executorId={ref.number}&logType="
     environment = base_environment(place, {})
-    library = java.library_path(command.library_path_entries, command.environment, environment)
+    library = java.build_library_path(command.library_path_entries, command.environment, environment)
     if dirs:  # Hadoop's S3 client buffers its uploads there if the temporary directory is not on a scratch disk.
         environment.setdefault("LOCAL_DIRS", ",".join(dirs))
     environment |= command.environment
@@ -68,7 +68,7 @@ def executor(
         environment[java.LIBRARY_PATH] = library
     if native_engine.EXECUTOR_VARIABLE in command.environment:
         require_native_engine(place)
-        environment = native_engine.add_to(environment, place.spark_home)
+        environment = native_engine.add_to_environment(environment, place.spark_home)
     values = {"EXECUTOR_ID": ref.number, "HOSTNAME": place.host, "CORES": cores, "APP_ID": ref.owner, "RESOURCE_PROFILE_ID": profile_id}
     placeholders = {f"{{{{{name}}}}}": str(value) for name, value in values.items()}
     options = (text.replace("{{APP_ID}}", ref.owner).replace("{{EXECUTOR_ID}}", str(ref.number)) for text in command.java_opts)
@@ -91,22 +91,24 @@ def executor(
         class_path_entries=command.class_path_entries,
         java_opts=tuple(
             option
-            for option in with_tmp_dir((*defaults, *options), place, command.environment)
+            for option in add_tmp_dir_option((*defaults, *options), place, command.environment)
             if not option.startswith("-Dspark.authenticate.secret")
         ),
     )
     try:
         trusted = base_environment(place, {}) if place.as_owner else None
-        argv, files = java.command_line(filled, memory_mb, place.spark_home, environment, place.private, trusted, [writes_jar.PATH, JAR])
+        argv, files = java.build_command_line(
+            filled, memory_mb, place.spark_home, environment, place.private, trusted, [writes_jar.PATH, JAR]
+        )
     except java.JavaError as error:
         raise LaunchError(f"executor {ref}: {error}") from error
-    check(argv, environment)
+    validate_exec_arguments(argv, environment)
     if resources:
-        files = {**files, RESOURCES_FILE: allocation("spark.executor", resources)}
+        files = {**files, RESOURCES_FILE: format_resources_file("spark.executor", resources)}
     return Launch(tuple(argv), environment, files, worker_url=True, authenticated=authenticated)
 
 
-def display_fields(application: ApplicationDescription) -> dict[str, str]:
+def web_ui_fields(application: ApplicationDescription) -> dict[str, str]:
     """Return the executor fields that the web UI may display."""
     whose = f" of {application.user}" if application.user else ""
     return {"name": application.name[:4000], "kind": "executor", "command": f"executor for {application.name}{whose}"[:4000]}

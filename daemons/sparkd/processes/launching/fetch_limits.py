@@ -23,7 +23,7 @@ class FetchLimits:
         self.until, self.silence_s = time.monotonic() + total_s, silence_s
         self.stop = stop
 
-    def take(self, count: int) -> None:
+    def count_bytes_and_check_limits(self, count: int) -> None:
         """Count received bytes. Raises FetchError (without the resource name) if a limit is exceeded or the fetch is cancelled."""
         self.left -= count
         if self.left < 0:

@@ -59,11 +59,11 @@ class HadoopClient:
         with tempfile.TemporaryDirectory(prefix=".hadoop-", dir=target.parent, ignore_cleanup_errors=True) as made:
             private = Path(made)  # The directory has mode 0700, which protects the passwords in its files.
             here = private / "fetched"
-            for name, text in self.files(url, private, here).items():
+            for name, text in self.build_client_files(url, private, here).items():
                 (private / name).write_text(text)
             # Run under timeout(1), so that a hanging client is terminated even if the worker has been killed.
             limit = ["timeout", "--kill-after=1", f"{max(bounds.until - time.monotonic(), 1):.0f}"]
-            command = [*limit, java.executable(self.environment), f"@{private}/arguments"]
+            command = [*limit, java.java_executable(self.environment), f"@{private}/arguments"]
             log = private / "log"
             with log.open("wb") as out:
                 process = subprocess.Popen(
@@ -76,51 +76,56 @@ class HadoopClient:
                     start_new_session=True,
                 )
             try:
-                self._watch(process, private, bounds)
+                self._wait_for_download(process, private, bounds)
             except FetchError as error:
-                output = reason(_tail(log))
+                output = extract_failure_reason(_read_log_tail(log))
                 raise FetchError(f"{error}; last message from the Hadoop client: {output}" if output else str(error)) from error
             finally:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
                 process.wait()
             if process.returncode:
-                raise FetchError(reason(_tail(log)) or f"the Hadoop client failed with exit code {process.returncode}")
+                raise FetchError(
+                    extract_failure_reason(_read_log_tail(log)) or f"the Hadoop client failed with exit code {process.returncode}"
+                )
             if not here.is_file():
                 raise FetchError("it is not a file")
             here.rename(target)
 
-    def files(self, url: str, private: Path, target: Path) -> dict[str, str]:
+    def build_client_files(self, url: str, private: Path, target: Path) -> dict[str, str]:
         """Return the files to write to the directory `private` for the client, as name -> content. Raises FetchError, OSError."""
-        path, login = shell_path(url)
+        path, login = to_fs_shell_path(url)
         properties = {key.removeprefix(PREFIX): value for key, value in self.properties.items() if key.startswith(PREFIX)}
         conf = self.environment.get("SPARK_CONF_DIR") or f"{self.home}/conf"
         try:
-            entries = java.class_path(self.class_path, conf, self.home, self.environment)
-            options = java.file_options(Path(conf) / "java-opts")
+            entries = java.build_class_path(self.class_path, conf, self.home, self.environment)
+            options = java.read_java_opts_file(Path(conf) / "java-opts")
         except java.JavaError as error:
             raise FetchError(str(error)) from error
-        properties = _ftp(url, login, entries) | properties | login
+        properties = _default_ftp_properties(url, login, entries) | properties | login
         words = [
             *("-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", *self.java_options, *options),
             *("-cp", ":".join((*entries, str(private))), f"-Dlog4j2.configurationFile={private}/log4j2.properties"),
             *("org.apache.hadoop.fs.FsShell", "-conf", f"{private}/submission.xml", "-get", path, str(target)),
         ]
-        rows = "".join(f"<property><name>{_xml(key)}</name><value>{_xml(value)}</value></property>\n" for key, value in properties.items())
+        rows = "".join(
+            f"<property><name>{_escape_xml(key)}</name><value>{_escape_xml(value)}</value></property>\n"
+            for key, value in properties.items()
+        )
         return dict.fromkeys(SITES, "<configuration/>\n") | {
-            "arguments": "".join(java.argument(word) + "\n" for word in words),
+            "arguments": "".join(java.quote_for_argument_file(word) + "\n" for word in words),
             "log4j2.properties": LOG4J,
             "submission.xml": f"<configuration>\n{rows}</configuration>\n",
         }
 
-    def _watch(self, process: subprocess.Popen[bytes], directory: Path, bounds: FetchLimits) -> None:
+    def _wait_for_download(self, process: subprocess.Popen[bytes], directory: Path, bounds: FetchLimits) -> None:
         """Wait for the client to exit. Raises FetchError if a size or time limit is reached first."""
         size, last_progress = 0, time.monotonic()
         while True:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(POLL_S)
-            now = _size(directory / "fetched")
-            bounds.take(now - size)
+            now = _downloaded_bytes(directory / "fetched")
+            bounds.count_bytes_and_check_limits(now - size)
             if process.returncode is not None:
                 return
             if now != size:
@@ -129,12 +134,12 @@ class HadoopClient:
                 raise FetchError(f"no data was received for {self.silence_s:g} s")
 
 
-def credentials(*environments: Mapping[str, str]) -> dict[str, str]:
+def select_credential_variables(*environments: Mapping[str, str]) -> dict[str, str]:
     """Return the credential variables in `environments`. Later environments override earlier ones."""
     return {name: value for environment in environments for name, value in environment.items() if name.startswith(CREDENTIALS)}
 
 
-def shell_path(url: str) -> tuple[str, dict[str, str]]:
+def to_fs_shell_path(url: str) -> tuple[str, dict[str, str]]:
     """Convert a URL to FsShell's syntax, and return it with the Hadoop properties for any credentials in the URL.
 
     FsShell does not decode %XX escapes, and it expands glob patterns. The path is therefore decoded, and its glob characters are escaped.
@@ -153,7 +158,7 @@ def shell_path(url: str) -> tuple[str, dict[str, str]]:
     return f"{parts.scheme}:{f'//{host}' if host or '://' in url else ''}{path}", properties
 
 
-def reason(output: str) -> str:
+def extract_failure_reason(output: str) -> str:
     """Extract a one-line failure reason without passwords from FsShell's output. Return "" if there is none."""
     lines = [
         line.strip() for line in output.splitlines() if line.strip() and not line.startswith(("\t", "WARN NativeCodeLoader", "Picked up "))
@@ -173,7 +178,7 @@ def reason(output: str) -> str:
     return re.sub(r"://[^/@\s]*:[^/@\s]*@", "://", found)[:1000]
 
 
-def _ftp(url: str, login: Mapping[str, str], class_path: Sequence[str]) -> dict[str, str]:
+def _default_ftp_properties(url: str, login: Mapping[str, str], class_path: Sequence[str]) -> dict[str, str]:
     """Return Hadoop properties for anonymous, passive-mode FTP. Properties that the host's core-site.xml sets are omitted."""
     parts = urllib.parse.urlsplit(url)
     if parts.scheme.lower() != "ftp":
@@ -186,17 +191,17 @@ def _ftp(url: str, login: Mapping[str, str], class_path: Sequence[str]) -> dict[
     return {key: value for key, value in defaults.items() if key not in text}
 
 
-def _xml(text: str) -> str:
+def _escape_xml(text: str) -> str:
     return escape("".join(letter for letter in text if letter >= " " or letter in "\t\n\r"))
 
 
-def _tail(log: Path) -> str:
+def _read_log_tail(log: Path) -> str:
     with log.open("rb") as file:
         file.seek(max(log.stat().st_size - LOG_END, 0))
         return file.read(LOG_END).decode(errors="replace")
 
 
-def _size(path: Path) -> int:
+def _downloaded_bytes(path: Path) -> int:
     """Return the number of bytes downloaded so far, including FsShell's temporary file and the contents of a directory."""
     total = 0
     for found in (path, path.with_name(path.name + "._COPYING_")):

@@ -7,7 +7,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from ...rpc.suid.homes import releases
+from ...rpc.suid.homes import find_spark_releases
 
 log = logging.getLogger(__name__)
 
@@ -29,21 +29,21 @@ class Homes:
         self.first = homes[0] if homes else None
         self._by_line: dict[str, Path] = {}
         for home in homes:
-            found = releases(home)
+            found = find_spark_releases(home)
             if not found:
                 log.warning("event=no_spark_there home=%s why=no jars/spark-core_*.jar", home)
             for release in found:
                 self._by_line.setdefault(release.line, home)
 
-    def lines(self) -> tuple[str, ...]:
+    def minor_versions(self) -> tuple[str, ...]:
         """Return the Spark minor versions whose executors can run on this worker."""
         return tuple(self._by_line)
 
-    def paths(self) -> tuple[Path, ...]:
+    def home_paths(self) -> tuple[Path, ...]:
         """Return the Spark homes of all installed minor versions."""
         return tuple(dict.fromkeys(self._by_line.values()))
 
-    def of(self, line: str) -> Path | None:
+    def home_for_version(self, line: str) -> Path | None:
         """Return the Spark home for a minor version. For "", return the default home, or None if there is none. Raises NoSuchSpark."""
         if not line:
             return self.first

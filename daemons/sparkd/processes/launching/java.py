@@ -16,10 +16,10 @@ import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ...config.quoting import split
+from ...config.quoting import split_quoted_words
 from ...rpc.spark.messages import Command
 from ...shared import class_archive
-from ...shared.secret_keys import is_redacted, is_secret, redact
+from ...shared.secret_keys import is_redacted_name, is_secret, redact
 
 OPTIONS_FILE = "java.options"
 LIBRARY_PATH = "LD_LIBRARY_PATH"
@@ -32,7 +32,7 @@ class JavaError(Exception):
     """A JVM command line cannot be built."""
 
 
-def command_line(
+def build_command_line(
     command: Command,
     memory_mb: int,
     home: str,
@@ -49,32 +49,32 @@ def command_line(
     """
     own = environment if trusted is None else trusted
     conf, own_conf = (each.get("SPARK_CONF_DIR") or f"{home}/conf" for each in (environment, own))
-    entries = [*class_path(command.class_path_entries, conf, home, environment, mark_directories=trusted is None), *last]
-    options = [*file_options(Path(own_conf) / "java-opts"), "-cp", ":".join(entries), f"-Xmx{memory_mb}M", *command.java_opts]
+    entries = [*build_class_path(command.class_path_entries, conf, home, environment, mark_directories=trusted is None), *last]
+    options = [*read_java_opts_file(Path(own_conf) / "java-opts"), "-cp", ":".join(entries), f"-Xmx{memory_mb}M", *command.java_opts]
     # The selection of the archive accesses the first class path entry and the Java installation.
     selectors = ("SPARK_CONF_DIR", "JAVA_HOME", *(() if own.get("JAVA_HOME") else ("PATH",)))
     if not command.class_path_entries and all(environment.get(name) == own.get(name) for name in selectors):
-        options = class_archive.with_archive(executable(own), options, home, environment)
-    argv, files = with_secrets_apart(executable(own), options, [command.main_class, *command.arguments], private)
-    return [executable(environment), *argv[1:]], files
+        options = class_archive.add_archive_options(java_executable(own), options, home, environment)
+    argv, files = build_argv_without_secrets(java_executable(own), options, [command.main_class, *command.arguments], private)
+    return [java_executable(environment), *argv[1:]], files
 
 
-def executable(environment: Mapping[str, str]) -> str:
+def java_executable(environment: Mapping[str, str]) -> str:
     """Return the java command."""
     home = environment.get("JAVA_HOME", "")
     return f"{home}/bin/java" if home else "java"
 
 
-def with_secrets_apart(java: str, options: Sequence[str], rest: Sequence[str], private: str) -> tuple[list[str], dict[str, str]]:
+def build_argv_without_secrets(java: str, options: Sequence[str], rest: Sequence[str], private: str) -> tuple[list[str], dict[str, str]]:
     """Return argv and the argument files that keep the -D options, and other options with a secret, off the command line.
 
     Raises JavaError.
     """
-    visible, files = private_options(java, options, private, OPTIONS_FILE)
+    visible, files = move_options_to_argument_files(java, options, private, OPTIONS_FILE)
     return [java, *visible, *rest], files
 
 
-def private_options(java: str, options: Sequence[str], private: str, name: str) -> tuple[list[str], dict[str, str]]:
+def move_options_to_argument_files(java: str, options: Sequence[str], private: str, name: str) -> tuple[list[str], dict[str, str]]:
     """Return the options for the command line, and the argument files whose names start with `name`. Raises JavaError."""
     if any(_NOT_AN_ARGUMENT.search(option) for option in options):
         raise JavaError("a JVM option contains a zero byte or an invalid Unicode character")
@@ -89,8 +89,8 @@ def private_options(java: str, options: Sequence[str], private: str, name: str) 
     for _, group in itertools.groupby(options, lambda option: option.startswith("@")):
         hidden = ""
         for option in group:
-            if option.startswith("-D") or (option.startswith("-") and (is_redacted(option) or redact(option) != option)):
-                hidden += argument(option) + "\n"
+            if option.startswith("-D") or (option.startswith("-") and (is_redacted_name(option) or redact(option) != option)):
+                hidden += quote_for_argument_file(option) + "\n"
             else:
                 visible.append(option)
         if hidden:
@@ -106,10 +106,12 @@ def _is_java_8(java: str) -> bool:
     return any(os.path.exists(home / name) for name in ("lib/rt.jar", "jre/lib/rt.jar"))  # noqa: PTH110 Path.exists raises PermissionError
 
 
-def class_path(entries: Sequence[str], conf: str, home: str, environment: Mapping[str, str], mark_directories: bool = True) -> list[str]:
+def build_class_path(
+    entries: Sequence[str], conf: str, home: str, environment: Mapping[str, str], mark_directories: bool = True
+) -> list[str]:
     """Return the class path entries without duplicates. Raises JavaError if the jars directory of `home` cannot be read."""
     try:
-        jars = class_archive.jar_entries(home)
+        jars = class_archive.spark_jar_class_path(home)
     except OSError as error:
         raise JavaError(f"{home}/jars cannot be read ({error.strerror}): check that SPARK_HOME is a Spark installation") from error
     texts = [*entries, conf, *jars, *(environment.get(name, "") for name in DISTRIBUTION)]
@@ -122,7 +124,7 @@ def class_path(entries: Sequence[str], conf: str, home: str, environment: Mappin
 DISTRIBUTION = ("HADOOP_CONF_DIR", "YARN_CONF_DIR", "SPARK_DIST_CLASSPATH")
 
 
-def library_path(entries: Sequence[str], own: Mapping[str, str], base: Mapping[str, str]) -> str:
+def build_library_path(entries: Sequence[str], own: Mapping[str, str], base: Mapping[str, str]) -> str:
     """Return a process's LD_LIBRARY_PATH (Spark's CommandUtils.buildLocalCommand).
 
     `entries` are the command's library directories, `own` is the command's environment, and `base` is the worker's environment.
@@ -132,7 +134,7 @@ def library_path(entries: Sequence[str], own: Mapping[str, str], base: Mapping[s
     return ":".join(path for path in (*entries, own.get(LIBRARY_PATH, ""), base.get(LIBRARY_PATH, "")) if path)
 
 
-def file_options(path: Path) -> list[str]:
+def read_java_opts_file(path: Path) -> list[str]:
     """Return the options in conf/java-opts, or an empty list if the file does not exist. Raises JavaError."""
     try:
         with path.open(encoding="utf-8") as file:
@@ -142,22 +144,24 @@ def file_options(path: Path) -> list[str]:
     except (OSError, UnicodeDecodeError) as error:
         raise JavaError(f"{path} cannot be read: {getattr(error, 'strerror', None) or 'it is not UTF-8'}") from error
     try:
-        return [option for line in text.splitlines() for option in split(line, escaping=("", '"'), closed=True)]
+        return [option for line in text.splitlines() for option in split_quoted_words(line, escaping=("", '"'), closed=True)]
     except ValueError:
         raise JavaError("conf/java-opts has an unclosed quote") from None
 
 
-def argument(text: str) -> str:
+def quote_for_argument_file(text: str) -> str:
     """Quote for a java @file (the java command, "Command-Line Argument Files")."""
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n").replace("\r", "\\r") + '"'
 
 
-def properties_text(properties: Mapping[str, str]) -> str:
+def format_properties_file(properties: Mapping[str, str]) -> str:
     """Return the contents of a properties file with the given Spark properties."""
-    return "".join(f"{property_text(key)}={property_text(value)}\n" for key, value in properties.items() if key.startswith("spark."))
+    return "".join(
+        f"{escape_property_text(key)}={escape_property_text(value)}\n" for key, value in properties.items() if key.startswith("spark.")
+    )
 
 
-def property_text(text: str) -> str:
+def escape_property_text(text: str) -> str:
     """Quote for java.util.Properties.load."""
     out = []
     for character in text:

@@ -13,7 +13,7 @@ from ...core.values import DriverDescription, RunAs
 from ...rpc.spark.auth_settings import AUTHENTICATE, auth_properties
 from ...rpc.spark.messages import Command
 from ...settings import SparkAuth
-from .launch import only_properties, property_of, with_properties
+from .launch import filter_properties, option_property_name, override_properties
 
 #: Prefixes of the properties that the host decides on a secure cluster, in addition to spark.authenticate.
 AUTH_PREFIXES = ("spark.authenticate.", "spark.network.crypto.")
@@ -30,25 +30,25 @@ OPTIONAL_KEYS = PORT_KEYS | {"spark.ui.reverseProxy"}
 UMASK_KEY = "spark.hadoop.fs.permissions.umask-mode"
 
 
-def authenticates(java_options: Sequence[str]) -> bool:
+def enables_authentication(java_options: Sequence[str]) -> bool:
     """Return whether JVM options enable spark.authenticate. Java uses the last option for a key."""
-    values = [option.partition("=")[2] for option in java_options if property_of(option) == AUTHENTICATE]
+    values = [option.partition("=")[2] for option in java_options if option_property_name(option) == AUTHENTICATE]
     return bool(values) and _is_true(values[-1])
 
 
 def requests_authentication(description: DriverDescription) -> bool:
     """Return whether a submission enables spark.authenticate. A plain command has no Spark properties that take effect."""
     return description.kind != "command" and (
-        _is_true(description.properties.get(AUTHENTICATE, "")) or authenticates(description.java_options)
+        _is_true(description.properties.get(AUTHENTICATE, "")) or enables_authentication(description.java_options)
     )
 
 
-def with_secret(auth: SparkAuth | None, run_as: RunAs | None) -> SparkAuth | None:
+def apply_owner_secret(auth: SparkAuth | None, run_as: RunAs | None) -> SparkAuth | None:
     """Return the host's authentication settings with the secret of a process's owner, if it has an owner."""
     return replace(auth, secret=run_as.secret) if auth is not None and run_as is not None else auth
 
 
-def with_host_settings(
+def apply_host_security(
     description: DriverDescription, command: Command | None, auth: SparkAuth | None, defaults: Mapping[str, str]
 ) -> tuple[DriverDescription, Command | None]:
     """Return a driver's description and command with this host's authentication, web UI TLS settings and port ranges.
@@ -68,20 +68,20 @@ def with_host_settings(
     # An open host also removes the TLS settings, because they name key stores that were deleted when security was turned off.
     prefixes = HOST_PREFIXES if auth is None or any(key.startswith(UI_TLS_PREFIX) for key in own) else AUTH_PREFIXES
 
-    def kept(key: str) -> bool:
+    def should_keep_property(key: str) -> bool:
         return key not in removed and not key.startswith(prefixes)
 
-    return with_properties(*only_properties(description, command, kept), own)
+    return override_properties(*filter_properties(description, command, should_keep_property), own)
 
 
-def with_private_output(
+def add_hadoop_umask(
     description: DriverDescription, command: Command | None, defaults: Mapping[str, str]
 ) -> tuple[DriverDescription, Command | None]:
     """Return a separate user's driver with this host's umask for Hadoop, unless the submission sets a umask."""
     options = description.java_options if command is None else command.java_opts
-    if UMASK_KEY in (*description.properties, *map(property_of, options)):
+    if UMASK_KEY in (*description.properties, *map(option_property_name, options)):
         return description, command
-    return with_properties(description, command, {UMASK_KEY: defaults.get(UMASK_KEY, "077")})
+    return override_properties(description, command, {UMASK_KEY: defaults.get(UMASK_KEY, "077")})
 
 
 def _is_true(text: str) -> bool:

@@ -22,7 +22,7 @@ from typing import Any
 
 from ...config.driver_properties import PATH_KEYS
 from ...coordination.api import MasterAddress
-from ...core.uploads import problem
+from ...core.uploads import validate_uploads
 from ...core.values import DriverDescription, Upload
 from ...settings import WorkerSettings
 from ...uploads import archives, transfer
@@ -32,7 +32,7 @@ from ..disk import job_dirs, staged_files, trees
 from ..job_files import JOB, STAGED
 from ..result_sync import DOWNLOADS
 from . import fetch
-from .event_log import local_directory
+from .event_log import to_local_path
 from .fetch_limits import FetchError, FetchLimits, TransientFetchError
 from .hadoop import HadoopClient
 
@@ -59,36 +59,39 @@ def working_directory(description: DriverDescription | None, directory: Path) ->
     return directory / JOB if description is not None and description.uploads else directory
 
 
-async def with_uploads(
+async def download_and_stage_uploads(
     description: DriverDescription, directory: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing = lambda _: None
 ) -> DriverDescription:
     """Download and unpack a driver's uploads, and return the description with their paths. Raises FetchError, OSError.
 
     The function can be repeated after a worker restart, and then keeps the files that exist.
     """
-    return await place_uploads(
-        description, directory, lambda upload, path: _download(upload, path, settings, leader, on_missing), settings.environment
+    return await stage_uploads(
+        description,
+        directory,
+        lambda upload, path: _download_with_retries(upload, path, settings, leader, on_missing),
+        settings.environment,
     )
 
 
-async def download_all(
+async def download_uploads(
     description: DriverDescription, directory: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing = lambda _: None
 ) -> None:
     """Download a driver's uploads into `directory`, named by their hashes. Raises FetchError, OSError."""
-    if why := problem(description.uploads):
+    if why := validate_uploads(description.uploads):
         raise FetchError(why)
     for upload in description.uploads:
-        await _download(upload, directory / upload.sha256, settings, leader, on_missing)
+        await _download_with_retries(upload, directory / upload.sha256, settings, leader, on_missing)
 
 
-async def place_uploads(
+async def stage_uploads(
     description: DriverDescription, directory: Path, get: Callable[[Upload, Path], Awaitable[None]], host: Mapping[str, str]
 ) -> DriverDescription:
-    """Implement `with_uploads`. `get` writes an upload to a path, and `host` is the worker's environment."""
-    if why := problem(description.uploads):
+    """Implement `download_and_stage_uploads`. `get` writes an upload to a path, and `host` is the worker's environment."""
+    if why := validate_uploads(description.uploads):
         raise FetchError(why)
     job, downloads = directory / JOB, directory / DOWNLOADS
-    await fetch.in_thread(_move_stripped_job, directory)
+    await fetch.run_in_fetch_thread(_rename_incomplete_job_dir, directory)
     shipped, own_path, executor_path = [], [], []
     for upload in sorted(description.uploads, key=lambda each: each.kind):  # The kind "directory" comes first, because it creates `job`.
         if upload.kind == "file":
@@ -96,30 +99,30 @@ async def place_uploads(
             continue
         archive, target = downloads / f"{ON_EXECUTOR[upload.kind]}.zip", job if upload.kind == "directory" else downloads / upload.kind
         await get(upload, archive)
-        await _unpack(archive, target, upload.name)
+        await _unpack_archive(archive, target, upload.name)
         shipped.append(f"{archive.as_uri()}#{ON_EXECUTOR[upload.kind]}")
         own_path.append(str(target))
         executor_path.append(ON_EXECUTOR[upload.kind])
-    await fetch.in_thread(lambda: job.mkdir(exist_ok=True))
+    await fetch.run_in_fetch_thread(lambda: job.mkdir(exist_ok=True))
     properties, environment = dict(description.properties), dict(description.environment)
     for key in properties.keys() & PATH_KEYS:
-        properties[key] = ",".join(_absolute(item, job) for item in properties[key].split(",") if item)
+        properties[key] = ",".join(_to_absolute_path(item, job) for item in properties[key].split(",") if item)
     if shipped:
         if properties.get("spark.master", "").startswith("local["):  # The tasks run in the driver, and need no copy.
             shipped, executor_path = [], own_path
         for values, key, first in ((environment, "PYTHONPATH", own_path), (properties, "spark.executorEnv.PYTHONPATH", executor_path)):
-            values[key] = _joined(":", *first, values.get(key, host.get("PYTHONPATH")))
+            values[key] = _join_nonempty(":", *first, values.get(key, host.get("PYTHONPATH")))
     if shipped:
-        properties["spark.archives"] = _joined(",", properties.get("spark.archives"), *shipped)
-    properties[f"spark.executorEnv.{JOB_VARIABLE}"] = str(await fetch.in_thread(job.resolve))
+        properties["spark.archives"] = _join_nonempty(",", properties.get("spark.archives"), *shipped)
+    properties[f"spark.executorEnv.{JOB_VARIABLE}"] = str(await fetch.run_in_fetch_thread(job.resolve))
     properties[DRIVER_FILES_PROPERTY] = "sparkd.uploads.DriverFiles"
     resource = description.resource
-    if resource and (path := local_directory(resource)) and not path.is_absolute():
+    if resource and (path := to_local_path(resource)) and not path.is_absolute():
         resource = "local:" + (job / path).as_uri().removeprefix("file:")  # A local: resource is used in place, next to its modules.
     return dataclasses.replace(description, resource=resource, properties=properties, environment=environment)
 
 
-def _move_stripped_job(directory: Path) -> None:
+def _rename_incomplete_job_dir(directory: Path) -> None:
     """Rename a working directory whose uploads were deleted. An attempt can run again after a restore or the loss of the journal."""
     if (directory / staged_files.STRIPPED).exists():
         with contextlib.suppress(FileNotFoundError):
@@ -128,20 +131,20 @@ def _move_stripped_job(directory: Path) -> None:
         (directory / staged_files.STRIPPED).unlink()
 
 
-def _joined(separator: str, *parts: str | None) -> str:
+def _join_nonempty(separator: str, *parts: str | None) -> str:
     return separator.join(filter(None, parts))
 
 
-def _absolute(item: str, job: Path) -> str:
+def _to_absolute_path(item: str, job: Path) -> str:
     """Resolve a relative path, which would break if the program changed its directory. Spark accepts a suffix #NAME only on a URI."""
     name, separator, alias = item.partition("#")
-    path = local_directory(name)
+    path = to_local_path(name)
     if path is None or path.is_absolute():
         return item
     return f"{(job / path).as_uri()}#{alias}" if separator else str(job / path)
 
 
-async def with_files(description: DriverDescription, directory: Path, hadoop: HadoopClient | None) -> None:
+async def stage_files_and_archives(description: DriverDescription, directory: Path, hadoop: HadoopClient | None) -> None:
     """Link spark.files into the working directory, and unpack spark.archives there. Existing names are kept. Raises OSError.
 
     A file that cannot be fetched is skipped, because Spark supports further kinds of URLs and reports its own errors.
@@ -151,17 +154,21 @@ async def with_files(description: DriverDescription, directory: Path, hadoop: Ha
     for number, (key, item) in enumerate(items):
         resource, _, alias = item.partition("#")
         try:
-            target = here / fetch.target_name(alias or resource)
-            if alias in ON_EXECUTOR.values() or await fetch.in_thread(lambda path: path.exists() or path.is_symlink(), target):
+            target = here / fetch.target_file_name(alias or resource)
+            if alias in ON_EXECUTOR.values() or await fetch.run_in_fetch_thread(lambda path: path.exists() or path.is_symlink(), target):
                 continue
             source = fetch.local_path(resource)
             if source is None or key == "spark.files":  # The driver gets a copy, because it may write to this name.
                 downloads = directory / DOWNLOADS / str(number)
-                await fetch.in_thread(downloads.mkdir, 0o777, True, True)
+                await fetch.run_in_fetch_thread(downloads.mkdir, 0o777, True, True)
                 source = await fetch.fetch(str(source or resource), downloads, hadoop=hadoop)
-            if not await fetch.in_thread(source.is_file):
+            if not await fetch.run_in_fetch_thread(source.is_file):
                 raise FetchError(f"{source} is not a file on this worker")
-            await (fetch.in_thread(target.symlink_to, source) if key == "spark.files" else _unpack(source, target, fetch.public(resource)))
+            await (
+                fetch.run_in_fetch_thread(target.symlink_to, source)
+                if key == "spark.files"
+                else _unpack_archive(source, target, fetch.redact_resource_url(resource))
+            )
         except (FetchError, ValueError, PermissionError) as error:
             if isinstance(error.__cause__, archives.BadArchive) and description.uploads:
                 raise
@@ -171,49 +178,49 @@ async def with_files(description: DriverDescription, directory: Path, hadoop: Ha
 
 def remove_downloads(directory: Path, launcher: str = "") -> None:
     """Delete the packages and archives of a driver that has ended. They can be much larger than its logs. Raises OSError."""
-    if not job_dirs.as_owner(launcher, directory / job_dirs.WORK, DOWNLOADS):
-        trees.remove(directory / DOWNLOADS)
+    if not job_dirs.delete_as_owner(launcher, directory / job_dirs.WORK, DOWNLOADS):
+        trees.remove_tree(directory / DOWNLOADS)
 
 
-async def _stoppable(function: Callable[[threading.Event], Any]) -> None:
+async def _run_in_cancellable_thread(function: Callable[[threading.Event], Any]) -> None:
     """Run a function in a thread. Its argument is set when the caller is cancelled."""
     stop = threading.Event()
     try:
-        await fetch.in_thread(function, stop)
+        await fetch.run_in_fetch_thread(function, stop)
     finally:
         stop.set()
 
 
-async def _unpack(archive: Path, target: Path, name: str) -> None:
-    def unpack(stop: threading.Event) -> None:
+async def _unpack_archive(archive: Path, target: Path, name: str) -> None:
+    def unpack_if_missing(stop: threading.Event) -> None:
         if not target.exists():
-            archives.unpack(archive, target, FetchLimits(UNPACKED_LIMIT, fetch.TOTAL_S, 0.0, stop).take)
+            archives.unpack(archive, target, FetchLimits(UNPACKED_LIMIT, fetch.TOTAL_S, 0.0, stop).count_bytes_and_check_limits)
 
     try:
-        await _stoppable(unpack)
+        await _run_in_cancellable_thread(unpack_if_missing)
     except (archives.BadArchive, FetchError, FileExistsError, FileNotFoundError, IsADirectoryError, NotADirectoryError) as error:
         raise FetchError(f"cannot unpack {name}: {error}") from error
 
 
-async def _download(upload: Upload, target: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing) -> None:
+async def _download_with_retries(upload: Upload, target: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing) -> None:
     """Download a file from the leader, which fetches it from another master if necessary. Retries through failovers."""
 
-    def download(stop: threading.Event) -> None:
+    def download_if_missing(stop: threading.Event) -> None:
         if master is not None and not target.exists():
             target.parent.mkdir(parents=True, exist_ok=True)
             tls = client_context(settings.web.tls.ca_file if settings.web.tls else None) if master.rest.startswith("https:") else None
             with contextlib.closing(Incoming(target, upload.sha256, upload.size, durable=False)) as incoming:
-                transfer.download(master.rest, tls, secret, upload.sha256, incoming, stop.is_set)
+                transfer.download_file(master.rest, tls, secret, upload.sha256, incoming, stop.is_set)
 
     failed_s = 0.0
     for attempt in itertools.count():
         master, began_s = leader(), time.monotonic()
         # A leader that missed an unfinished rotation accepts only the old secret.
-        secrets = settings.cluster_secrets.sent_first()
+        secrets = settings.cluster_secrets.accepted_secrets_sent_first()
         secret = secrets[attempt % len(secrets)]
         try:
             if master is not None and master.rest:
-                await _stoppable(download)
+                await _run_in_cancellable_thread(download_if_missing)
                 on_missing(False)
                 return
         except TransferError as error:

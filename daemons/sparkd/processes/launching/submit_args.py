@@ -21,7 +21,7 @@ from pathlib import Path
 
 from ...config import adaptive_defaults, precedence
 from ...config.files import FileProblem
-from ...config.sources import property_file
+from ...config.sources import read_spark_properties
 from ...core import sizes
 from ...core.values import INHERITS_PROPERTY
 from . import java
@@ -57,7 +57,7 @@ class Arguments:
     others: list[str] = field(default_factory=list)  # Spark itself prefers these options to a properties file.
 
 
-def hook(environment: Mapping[str, str], properties_file: str, properties: Mapping[str, str]) -> str:
+def build_bash_env_script(environment: Mapping[str, str], properties_file: str, properties: Mapping[str, str]) -> str:
     """Return the script for BASH_ENV. It also reads the script that the driver's `environment` names in that variable."""
     program = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__} import main; main(*sys.argv[2:])"
     command = shlex.join([sys.executable, "-I", "-c", program, str(Path(__file__).parents[3]), properties_file])
@@ -77,12 +77,12 @@ fi
 """
 
 
-def hook_variable(private: str) -> str:
+def bash_env_value(private: str) -> str:
     """Return the value of BASH_ENV for a private directory. bash expands the value as if it were in double quotes."""
     return re.sub(r'([$`"\\])', r"\\\1", f"{private}/{HOOK_FILE}")
 
 
-def parse(words: Sequence[str]) -> Arguments:
+def parse_arguments(words: Sequence[str]) -> Arguments:
     """Split the arguments of spark-submit. An option without a value is kept for Spark to reject."""
     arguments = Arguments()
     remaining = list(words)
@@ -106,7 +106,7 @@ def parse(words: Sequence[str]) -> Arguments:
     return arguments
 
 
-def _single_values(others: Sequence[str]) -> dict[str, str]:
+def _single_value_properties(others: Sequence[str]) -> dict[str, str]:
     """Return the properties that `Arguments.others` sets with --conf and VALUE_OPTIONS."""
     properties = {}
     for option, value in itertools.pairwise(others):
@@ -120,24 +120,24 @@ def _single_values(others: Sequence[str]) -> dict[str, str]:
 
 def merged_properties(submitted_file: str, arguments: Arguments) -> dict[str, str]:
     """Return the submitted properties with the program's files and lists. Raises FileProblem."""
-    properties, _ = property_file(submitted_file, {})
+    properties, _ = read_spark_properties(submitted_file, {})
     if not arguments.files and INHERITS_PROPERTY not in properties:
         # Spark would read the host's spark-defaults.conf for these arguments, and the program may depend on that file.
-        properties = property_file("", os.environ)[0] | properties
+        properties = read_spark_properties("", os.environ)[0] | properties
     for path in arguments.files:
         if path != submitted_file:  # The program may have extended the variable instead of replacing it.
-            properties = precedence.with_program_settings(properties, property_file(path, {})[0].items())
-    properties = precedence.with_program_settings(properties, arguments.settings)
-    properties = adaptive_defaults.adapted(properties, _single_values(arguments.others))
-    return properties | sizes.cores_for_tasks(properties)
+            properties = precedence.merge_program_settings(properties, read_spark_properties(path, {})[0].items())
+    properties = precedence.merge_program_settings(properties, arguments.settings)
+    properties = adaptive_defaults.adapt_defaults(properties, _single_value_properties(arguments.others))
+    return properties | sizes.raise_cores_to_task_cpus(properties)
 
 
 def main(submitted_file: str, spark_submit: str, *words: str) -> None:
     """Replace this process with spark-submit. The properties stay in a private file, because they may contain secrets."""
-    arguments = parse(words)
+    arguments = parse_arguments(words)
     merged_file = Path(os.environ[GATEWAY_VARIABLE]).with_name("spark.properties")
     try:
-        merged_file.write_text(java.properties_text(merged_properties(submitted_file, arguments)), encoding="ascii")
+        merged_file.write_text(java.format_properties_file(merged_properties(submitted_file, arguments)), encoding="ascii")
     except (FileProblem, OSError) as error:
         sys.exit(f"sparkd: cannot apply the program's PYSPARK_SUBMIT_ARGS: {error}")
     os.execv(spark_submit, [spark_submit, "--properties-file", str(merged_file), *arguments.others])  # noqa: S606 No shell is needed.

@@ -57,12 +57,12 @@ SURROGATE_COST: Final = 2
 _fields: dict[tuple[int, bytes, str], Field] = {}
 
 
-def _packed(codes: str) -> struct.Struct:
-    return _packed_short(codes) if len(codes) <= 32 else struct.Struct(">" + codes)
+def _compile_struct(codes: str) -> struct.Struct:
+    return _compile_struct_cached(codes) if len(codes) <= 32 else struct.Struct(">" + codes)
 
 
 @lru_cache(maxsize=1024)
-def _packed_short(codes: str) -> struct.Struct:
+def _compile_struct_cached(codes: str) -> struct.Struct:
     return struct.Struct(">" + codes)
 
 
@@ -80,7 +80,7 @@ class Part:
         # The specification allows no fields in an externalizable class, and Java ignores any that are present.
         fields = () if external else desc.fields
         codes = "".join([STRUCT_CODES[entry.code] for entry in fields if entry.code in STRUCT_CODES])
-        self.packed = _packed(codes) if codes else None
+        self.packed = _compile_struct(codes) if codes else None
         self.primitive = tuple([entry.name for entry in fields[: len(codes)]])
         self.objects = tuple([entry.name for entry in fields[len(codes) :]])
         self.count = len(self.objects)
@@ -119,23 +119,23 @@ class Plan:
             return "serializable class extends an externalizable class"
         return "" if self.external else above.refused
 
-    def parts(self) -> list[Part]:
+    def hierarchy_layouts(self) -> list[Part]:
         """Return the data layout of each class in the hierarchy, topmost superclass first.
 
         The layouts are built on first use. This avoids the work for classes that have no instance in the stream.
         """
         if self._parts is None:
-            chain = [self._own(silent=False)]
+            chain = [self._class_layout(silent=False)]
             above = self.superplan
             while above is not None:
-                chain.append(above._own(silent=self.external))
+                chain.append(above._class_layout(silent=self.external))
                 above = above.superplan
             chain.reverse()
             self._parts = chain
             self.cost = sum(PART_COST + len(part.primitive) + part.count for part in chain)
         return self._parts
 
-    def _own(self, silent: bool) -> Part:
+    def _class_layout(self, silent: bool) -> Part:
         if silent:
             if self._silent is None:
                 self._silent = Part(self.desc, silent=True)
@@ -155,7 +155,7 @@ class Descriptors:
         self.plans: dict[ClassDesc, Plan] = {}  # The object layout of each descriptor. A descriptor is added only after it is fully parsed.
         self._data, self._limits, self._handles = data, limits, handles
 
-    def chain(self, at: int, pending: list[ClassDesc]) -> Plan | None:
+    def read_descriptor_chain(self, at: int, pending: list[ClassDesc]) -> Plan | None:
         """Read a class descriptor and its superclasses at offset `at`, and return the object layout (Plan) of the most derived class.
 
         `pending` collects the descriptors whose superclass has not been read yet.
@@ -168,7 +168,7 @@ class Descriptors:
         while True:
             tag = data[at]
             if tag == TC_CLASSDESC:
-                at = self._plain(at, pending)
+                at = self._read_class_descriptor(at, pending)
             elif tag == TC_REFERENCE:
                 handle = _INT(data, at + 1)[0] - BASE_HANDLE
                 if not 0 <= handle < len(handles):
@@ -185,7 +185,7 @@ class Descriptors:
                 at += 1
                 break
             elif tag == TC_PROXYCLASSDESC:
-                at = self._proxy(at, pending)
+                at = self._read_proxy_descriptor(at, pending)
             else:
                 raise StreamError(f"at byte {at}: expected a class descriptor, got tag 0x{tag:02X}")
             if len(pending) > self._limits.supers:
@@ -204,13 +204,13 @@ class Descriptors:
         self.at = at
         return superplan
 
-    def _plain(self, at: int, pending: list[ClassDesc]) -> int:
+    def _read_class_descriptor(self, at: int, pending: list[ClassDesc]) -> int:
         """Read a class's name, serialVersionUID, flags and fields, and return the offset of its annotations."""
         data, handles, limits = self._data, self._handles, self._limits
         self.at = at
         begin = at + 3
         at = begin + _SHORT(data, at + 1)[0]
-        name = self._name(begin, at)
+        name = self._read_class_name(begin, at)
         suid, flags, count = _HEAD.unpack_from(data, at)
         if flags & SC_EITHER == SC_EITHER:
             raise StreamError(f"at byte {at}: {printable_name(name)} is both serializable and externalizable")
@@ -251,14 +251,14 @@ class Descriptors:
                     signature = handles[handle]
                     at += 5
                 else:
-                    signature, at = self.string(at)
+                    signature, at = self.read_string(at)
                 if type(signature) is not str or ord(signature[:1] or "?") != code:
                     raise StreamError(f"at byte {at}: a field of {printable_name(name)} has an invalid type signature")
             else:
                 raise StreamError(f"at byte {self.at}: a field of {printable_name(name)} has the invalid type code 0x{code:02X}")
             entry = known.get((code, raw, signature))
             if entry is None:
-                entry = Field(_CODES[code], self._text(begin, begin + len(raw)), signature)
+                entry = Field(_CODES[code], self._decode_utf(begin, begin + len(raw)), signature)
                 if len(raw) <= _KNOWN_NAME and len(signature) <= 2 * _KNOWN_NAME:
                     if len(known) >= _KNOWN_FIELDS:
                         known.clear()
@@ -269,7 +269,7 @@ class Descriptors:
         desc.fields = tuple(fields)
         return at
 
-    def _proxy(self, at: int, pending: list[ClassDesc]) -> int:
+    def _read_proxy_descriptor(self, at: int, pending: list[ClassDesc]) -> int:
         """Read the interfaces of a dynamic proxy class, and return the offset of its annotations."""
         data, handles, limits = self._data, self._handles, self._limits
         self.at = at
@@ -289,11 +289,11 @@ class Descriptors:
         for _ in range(count):
             begin = at + 2
             at = begin + _SHORT(data, at)[0]
-            names.append(self._name(begin, at))
+            names.append(self._read_class_name(begin, at))
         desc.interfaces = tuple(names)
         return at
 
-    def string(self, at: int) -> tuple[str, int]:
+    def read_string(self, at: int) -> tuple[str, int]:
         """Read a string that is not a back-reference, and return it with the offset that follows it."""
         data, handles = self._data, self._handles
         self.at = at
@@ -306,20 +306,20 @@ class Descriptors:
             end = begin + _LONG(data, at + 1)[0]
         else:
             raise StreamError(f"at byte {at}: expected a string, got tag 0x{tag:02X}")
-        text = self._text(begin, end)
+        text = self._decode_utf(begin, end)
         if len(handles) >= self._limits.objects:
             raise StreamError(f"at byte {at}: stream has more than {self._limits.objects} handles")
         handles.append(text)
         return text, end
 
-    def _name(self, begin: int, end: int) -> str:
+    def _read_class_name(self, begin: int, end: int) -> str:
         """Read a class name. Class names are logged, so empty, overlong and unprintable names are rejected."""
-        name = self._text(begin, end)
+        name = self._decode_utf(begin, end)
         if not 0 < len(name) <= NAME_LIMIT or not name.isprintable():
             raise StreamError(f"at byte {begin}: invalid class name of {len(name)} characters: {printable_name(name)}")
         return name
 
-    def _text(self, begin: int, end: int) -> str:
+    def _decode_utf(self, begin: int, end: int) -> str:
         if end > len(self._data):
             raise StreamError(f"at byte {begin}: string ends at byte {end}, but the stream has {len(self._data)} bytes")
         raw = self._data[begin:end]

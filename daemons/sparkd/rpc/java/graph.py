@@ -64,7 +64,7 @@ class ClassDesc:
         """Show only the name and serialVersionUID, because the full contents may be cyclic."""
         return f"<{self.name or self.interfaces} {self.suid}>"
 
-    def chain(self) -> list[ClassDesc]:
+    def class_hierarchy(self) -> list[ClassDesc]:
         """Return the class hierarchy from the topmost superclass to this class. An object's data is serialized in this order."""
         found, desc = [], self
         while desc is not None:
@@ -72,14 +72,14 @@ class ClassDesc:
             desc = desc.superclass  # type: ignore[assignment]
         return found[::-1]
 
-    def mangled(self, name: str) -> tuple[int, str] | None:
+    def find_mangled_field(self, name: str) -> tuple[int, str] | None:
         """Find a field whose name the Scala compiler has mangled from `name` to "...$$name".
 
         Return the index in chain() of the class that declares the field, and the mangled name. If several classes match, the most derived
         class is used. The lookup table is cached, because a stream can refer 100,000 times to an object with thousands of fields.
         """
         if self._plain is None:
-            places = enumerate(self.chain())
+            places = enumerate(self.class_hierarchy())
             self._plain = {one.name.rpartition("$$")[2]: (at, one.name) for at, desc in places for one in desc.fields if "$$" in one.name}
         return self._plain.get(name)
 
@@ -115,16 +115,16 @@ class JavaObject:
         return f"<object {self.desc.name or self.desc.interfaces}>"
 
     @property
-    def name(self) -> str:
+    def class_name(self) -> str:
         """The name of the object's class."""
         return self.desc.name
 
-    def get(self, name: str, default: Node = None) -> Node:
+    def get_field(self, name: str, default: Node = None) -> Node:
         """Return a field's value from the most derived class that has it. "key1" also matches the Scala-mangled name "a$b$$key1"."""
         for part in reversed(self.data):
             if name in part.values:
                 return part.values[name]
-        found = self.desc.mangled(name)
+        found = self.desc.find_mangled_field(name)
         return default if found is None or found[0] >= len(self.data) else self.data[found[0]].values.get(found[1], default)
 
 

@@ -26,10 +26,10 @@ def decode(raw: bytes) -> str:
 
 def encode(text: str) -> bytes:
     """Encode a string as modified UTF-8."""
-    raw = text.encode("ascii") if text.isascii() else _ASTRAL.sub(_pair, text).encode("utf-8", "surrogatepass")
+    raw = text.encode("ascii") if text.isascii() else _ASTRAL.sub(_to_surrogate_pair, text).encode("utf-8", "surrogatepass")
     return raw.replace(b"\x00", b"\xc0\x80") if b"\x00" in raw else raw
 
 
-def _pair(found: re.Match[str]) -> str:
+def _to_surrogate_pair(found: re.Match[str]) -> str:
     offset = ord(found[0]) - 0x10000
     return chr(0xD800 + (offset >> 10)) + chr(0xDC00 + (offset & 0x3FF))

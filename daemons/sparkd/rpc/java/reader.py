@@ -45,18 +45,18 @@ _OF_CLASS: Final = frozenset((TC_OBJECT, TC_ARRAY, TC_ENUM, TC_CLASS))
 _DESCRIPTORS: Final = frozenset((TC_CLASSDESC, TC_PROXYCLASSDESC))
 _BLOCKS: Final = frozenset((TC_BLOCKDATA, TC_BLOCKDATALONG))
 
-#: A generator that reads one nesting level. Instead of recursing, it yields the generator of a nested level, which `_Reader.read` runs to
+#: A generator that reads one nesting level. Instead of recursing, it yields the generator of a nested level, which `_Reader.read_root_object` runs to
 #: its end. A level must not keep its nested level in a variable, because Python would free such a chain of generators recursively.
 _Level: TypeAlias = Iterator["_Level"]
 
 
-def read(data: bytes, limits: Limits = _DEFAULT) -> Node:
+def deserialize(data: bytes, limits: Limits = _DEFAULT) -> Node:
     """Parse a stream that holds one object. Raises StreamError if it is malformed, truncated, over a limit, or has trailing bytes."""
     if len(data) > limits.size:
         raise StreamError(f"stream size of {len(data)} bytes exceeds the limit of {limits.size}")
     if data[:4] != MAGIC:
         raise StreamError("at byte 0: not a Java serialization stream (protocol version 2)")
-    return _Reader(data, limits).read()
+    return _Reader(data, limits).read_root_object()
 
 
 class _Reader:
@@ -69,7 +69,7 @@ class _Reader:
         self._handles: list[Any] = []
         self._descriptors = Descriptors(data, limits, self._handles)
 
-    def read(self) -> Node:
+    def read_root_object(self) -> Node:
         """Read the stream's only object."""
         root: list[Node] = []
         try:
@@ -95,7 +95,7 @@ class _Reader:
         if self._data[self._at] == TC_RESET:
             self._at = len(self._data) - len(self._data[self._at :].lstrip(bytes([TC_RESET])))
 
-    def _charge(self, cost: int, at: int) -> None:
+    def _charge_parse_budget(self, cost: int, at: int) -> None:
         """Count parsing work against Limits.elements. `at` is the offset for the error message."""
         self._descriptors.budget -= cost
         if self._descriptors.budget < 0:
@@ -111,30 +111,30 @@ class _Reader:
             if tag in _LEAF_READERS:
                 target.append(_LEAF_READERS[tag](self))
             else:
-                yield from self._read_described_value(tag, target)
+                yield from self._read_value_with_descriptor(tag, target)
 
     def _read_annotations(self, target: list[Node]) -> _Level:
         """Append values and data blocks to `target`, up to the end tag. Their number is unknown in advance, so each is charged."""
         while (tag := self._data[self._at]) != TC_ENDBLOCKDATA:
             if tag in _LEAF_READERS:
                 target.append(_LEAF_READERS[tag](self))
-                self._charge(1, self._at)
+                self._charge_parse_budget(1, self._at)
             elif tag in _BLOCKS:
                 block, self._at = self._read_blocks(self._at)
                 if block:
                     target.append(Block(block))
             else:
-                yield from self._read_described_value(tag, target, is_annotation=True)
+                yield from self._read_value_with_descriptor(tag, target, is_annotation=True)
         self._at += 1
 
-    def _read_described_value(self, tag: int, target: list[Node], is_annotation: bool = False) -> _Level:
+    def _read_value_with_descriptor(self, tag: int, target: list[Node], is_annotation: bool = False) -> _Level:
         """Append a value that starts with a class descriptor to `target`, and then read the value's contents."""
         if tag in _OF_CLASS:
             self._at += 1
         elif tag not in _DESCRIPTORS:
-            raise StreamError(_unexpected_tag(self._at, tag))
+            raise StreamError(_describe_unexpected_tag(self._at, tag))
         pending: list[ClassDesc] = []
-        while (plan := self._descriptors.chain(self._at, pending)) is None:
+        while (plan := self._descriptors.read_descriptor_chain(self._at, pending)) is None:
             self._at = self._descriptors.at
             yield self._read_annotations(pending[-1].annotations)
         descriptor_at = self._at
@@ -142,7 +142,7 @@ class _Reader:
         value, unread_elements = self._create_value(tag, plan, descriptor_at)
         target.append(value)
         if is_annotation:
-            self._charge(1, self._at)
+            self._charge_parse_budget(1, self._at)
         if type(value) is JavaObject:
             yield self._read_object_data(value, plan)
         elif unread_elements and type(value) is JavaArray:
@@ -150,7 +150,7 @@ class _Reader:
 
     def _read_object_data(self, instance: JavaObject, plan: Plan) -> _Level:
         """Read the primitive fields, the object fields and the annotations of each class in an object's hierarchy."""
-        for part in plan.parts():
+        for part in plan.hierarchy_layouts():
             entry = ClassData({}, [])
             instance.data.append(entry)
             if part.packed is not None:
@@ -176,8 +176,8 @@ class _Reader:
         if tag == TC_OBJECT:
             if plan.refused:
                 raise StreamError(f"at byte {descriptor_at}: {plan.refused}: {printable_name(plan.desc.name)}")
-            plan.parts()  # This computes `plan.cost`.
-            self._charge(plan.cost, self._at)
+            plan.hierarchy_layouts()  # This computes `plan.cost`.
+            self._charge_parse_budget(plan.cost, self._at)
             value = JavaObject(plan.desc, [])
             self._handles.append(value)
         elif tag == TC_ARRAY:
@@ -214,7 +214,7 @@ class _Reader:
         return text
 
     def _read_string(self) -> str:
-        text, self._at = self._descriptors.string(self._at)
+        text, self._at = self._descriptors.read_string(self._at)
         return text
 
     def _read_array(self, at: int, desc: ClassDesc) -> tuple[JavaArray, int, int]:
@@ -228,7 +228,7 @@ class _Reader:
         at += 4
         if not 0 <= count <= limits.array:
             raise StreamError(f"at byte {at - 4}: array length {count} is not between 0 and {limits.array}")
-        self._charge(count, at)
+        self._charge_parse_budget(count, at)
         end = at + count * SIZES.get(code, 1)
         if end > len(data):
             raise StreamError(f"at byte {at}: array of {count} elements does not fit in the remaining {len(data) - at} bytes")
@@ -255,7 +255,7 @@ class _Reader:
                 raise StreamError(f"at byte {at}: handle {handle} does not refer to a string")
             constant.constant = handles[handle]
             return constant, at + 5
-        constant.constant, at = self._descriptors.string(at)
+        constant.constant, at = self._descriptors.read_string(at)
         return constant, at
 
     def _read_blocks(self, at: int) -> tuple[bytes, int]:
@@ -274,7 +274,7 @@ class _Reader:
                 return bytes(found), at
             if not begin <= end <= size:
                 raise StreamError(f"at byte {at}: data block ends at byte {end}, but the stream has {size} bytes")
-            self._charge(BLOCK_COST, at)
+            self._charge_parse_budget(BLOCK_COST, at)
             found += data[begin:end]
             descriptors.at = at = end
 
@@ -288,7 +288,7 @@ _LEAF_READERS: Final[dict[int, Callable[[_Reader], Node]]] = {
 }
 
 
-def _unexpected_tag(at: int, tag: int) -> str:
+def _describe_unexpected_tag(at: int, tag: int) -> str:
     if tag == TC_EXCEPTION:
         return f"at byte {at}: the sender failed while writing this stream (TC_EXCEPTION)"
     if tag == TC_RESET:

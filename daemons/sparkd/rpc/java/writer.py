@@ -51,9 +51,9 @@ _REFERENCE = struct.Struct(">BI").pack
 _HEAD = struct.Struct(">qBH").pack
 
 
-def write(node: Node) -> bytes:
+def serialize(node: Node) -> bytes:
     """Serialize one object. Raises StreamError if a value is missing, out of range or of the wrong type."""
-    return _Writer().write(node)
+    return _Writer().write_root_object(node)
 
 
 class _Writer:
@@ -70,7 +70,7 @@ class _Writer:
         self._descs: dict[tuple[str, int, tuple[str, ...]], ClassDesc] = {}  # The first descriptor seen per name and serialVersionUID.
         self._parts: dict[ClassDesc, list[Part]] = {}
 
-    def write(self, node: Node) -> bytes:
+    def write_root_object(self, node: Node) -> bytes:
         out, strings, handles = self._out, self._strings, self._handles
         stack: list[Iterator[Node]] = [iter((node,))]
         while stack:
@@ -80,7 +80,7 @@ class _Writer:
                 elif type(value) is str:
                     handle = strings.get(value)
                     if handle is None:
-                        self._string(value)
+                        self._write_string(value)
                     else:
                         out += _REFERENCE(TC_REFERENCE, handle)
                 else:
@@ -97,11 +97,11 @@ class _Writer:
                 stack.pop()
         return bytes(out)
 
-    def _assign(self, value: object) -> None:
+    def _assign_handle(self, value: object) -> None:
         self._handles[id(value)] = BASE_HANDLE + self._handle_count
         self._handle_count += 1
 
-    def _string(self, text: str) -> None:
+    def _write_string(self, text: str) -> None:
         """Write a string in full, never as a back-reference. Java always writes enum constant names this way."""
         raw = mutf.encode(text)
         self._out += struct.pack(">BH", TC_STRING, len(raw)) if len(raw) <= 0xFFFF else struct.pack(">BQ", TC_LONGSTRING, len(raw))
@@ -109,13 +109,13 @@ class _Writer:
         self._strings[text] = BASE_HANDLE + self._handle_count
         self._handle_count += 1
 
-    def _text(self, text: str) -> bytes:
+    def _encode_utf(self, text: str) -> bytes:
         raw = mutf.encode(text)
         if len(raw) > 0xFFFF:
             raise StreamError(f"name of {len(raw)} bytes is too long: {printable_name(text)}")
         return _SHORT(len(raw)) + raw
 
-    def _descriptor(self, lowest: ClassDesc | None) -> Iterator[Node]:
+    def _write_class_descriptor(self, lowest: ClassDesc | None) -> Iterator[Node]:
         """Write a class descriptor, followed by the descriptors of its superclasses.
 
         If one of these descriptors is already in the stream, write a back-reference to it and stop.
@@ -126,28 +126,28 @@ class _Writer:
             if handle is None:
                 key = (desc.name, desc.suid, desc.interfaces)
                 first = self._descs.setdefault(key, desc)
-                if first is not desc and _same(first, desc):
+                if first is not desc and _are_descriptors_equal(first, desc):
                     handle = self._handles[id(desc)] = self._handles[id(first)]
             if handle is not None:
                 out += _REFERENCE(TC_REFERENCE, handle)
                 return
             if desc.interfaces or not desc.name:
                 out += struct.pack(">BI", TC_PROXYCLASSDESC, len(desc.interfaces))
-                self._assign(desc)
+                self._assign_handle(desc)
                 for name in desc.interfaces:
-                    out += self._text(name)
+                    out += self._encode_utf(name)
             else:
                 out.append(TC_CLASSDESC)
-                out += self._text(desc.name)
-                self._assign(desc)
-                self._fields(desc)
+                out += self._encode_utf(desc.name)
+                self._assign_handle(desc)
+                self._write_field_descriptors(desc)
             if desc.annotations:
-                yield from self._annotations(desc.annotations)
+                yield from self._write_annotations(desc.annotations)
             out.append(TC_ENDBLOCKDATA)
             desc = desc.superclass
         out.append(TC_NULL)
 
-    def _fields(self, desc: ClassDesc) -> None:
+    def _write_field_descriptors(self, desc: ClassDesc) -> None:
         out = self._out
         try:
             out += _HEAD(desc.suid, desc.flags, len(desc.fields))
@@ -156,7 +156,7 @@ class _Writer:
         objects = False
         for field in desc.fields:
             out += field.code.encode("ascii")
-            out += self._text(field.name)
+            out += self._encode_utf(field.name)
             if field.code in STRUCT_CODES:
                 if objects:
                     raise StreamError(f"{printable_name(desc.name)}: a primitive field must not follow an object field")
@@ -164,18 +164,18 @@ class _Writer:
             objects = True
             handle = self._strings.get(field.signature)
             if handle is None:
-                self._string(field.signature)
+                self._write_string(field.signature)
             else:
                 out += _REFERENCE(TC_REFERENCE, handle)
 
-    def _object(self, value: JavaObject) -> Iterator[Node]:
+    def _write_object(self, value: JavaObject) -> Iterator[Node]:
         desc, out = value.desc, self._out
         out.append(TC_OBJECT)
-        yield from self._descriptor(desc)
-        self._assign(value)
+        yield from self._write_class_descriptor(desc)
+        self._assign_handle(value)
         parts = self._parts.get(desc)
         if parts is None:
-            parts = self._parts[desc] = _parts(desc)
+            parts = self._parts[desc] = _hierarchy_layouts(desc)
         if len(value.data) != len(parts):
             raise StreamError(f"{printable_name(desc.name)} object has data for {len(value.data)} classes, expected {len(parts)}")
         for part, data in zip(parts, value.data, strict=True):
@@ -190,19 +190,19 @@ class _Writer:
                     f"{printable_name(desc.name)} object: a value is missing or out of range: {printable_name(str(error))}"
                 ) from None
             if part.annotated:
-                yield from self._annotations(data.annotations)
+                yield from self._write_annotations(data.annotations)
                 out.append(TC_ENDBLOCKDATA)
             elif data.annotations:
                 raise StreamError(f"{printable_name(desc.name)} object has annotations, but its class does not write any")
 
-    def _array(self, value: JavaArray) -> Iterator[Node]:
+    def _write_array(self, value: JavaArray) -> Iterator[Node]:
         desc, values, out = value.desc, value.values, self._out
         code = desc.name[1:2]
         if desc.name[:1] != "[" or code not in ARRAY_CODES:
             raise StreamError(f"{printable_name(desc.name)} is not an array class")
         out.append(TC_ARRAY)
-        yield from self._descriptor(desc)
-        self._assign(value)
+        yield from self._write_class_descriptor(desc)
+        self._assign_handle(value)
         out += struct.pack(">I", len(values))
         if isinstance(values, bytes) != (code == "B"):
             raise StreamError(f"array {printable_name(desc.name)} has elements of the wrong type")
@@ -216,18 +216,18 @@ class _Writer:
         else:
             yield from values
 
-    def _enum(self, value: JavaEnum) -> Iterator[Node]:
+    def _write_enum(self, value: JavaEnum) -> Iterator[Node]:
         self._out.append(TC_ENUM)
-        yield from self._descriptor(value.desc)
-        self._assign(value)
-        self._string(value.constant)
+        yield from self._write_class_descriptor(value.desc)
+        self._assign_handle(value)
+        self._write_string(value.constant)
 
-    def _class(self, value: JavaClass) -> Iterator[Node]:
+    def _write_class(self, value: JavaClass) -> Iterator[Node]:
         self._out.append(TC_CLASS)
-        yield from self._descriptor(value.desc)
-        self._assign(value)
+        yield from self._write_class_descriptor(value.desc)
+        self._assign_handle(value)
 
-    def _annotations(self, found: Iterable[Node | Block]) -> Iterator[Node]:
+    def _write_annotations(self, found: Iterable[Node | Block]) -> Iterator[Node]:
         """Write annotations, splitting raw bytes into blocks of the same size as Java does."""
         block: list[bytes] = []
         for entry in found:
@@ -235,12 +235,12 @@ class _Writer:
                 block.append(entry.data)
                 continue
             if block:
-                self._block(b"".join(block))
+                self._write_block_data(b"".join(block))
                 block = []
             yield entry
-        self._block(b"".join(block))
+        self._write_block_data(b"".join(block))
 
-    def _block(self, data: bytes) -> None:
+    def _write_block_data(self, data: bytes) -> None:
         for begin in range(0, len(data), _BLOCK):
             piece = data[begin : begin + _BLOCK]
             size = len(piece)
@@ -249,15 +249,15 @@ class _Writer:
 
 
 _WRITERS: Final[dict[type, Callable[[_Writer, Any], Iterator[Node]]]] = {
-    JavaObject: _Writer._object,
-    JavaArray: _Writer._array,
-    JavaEnum: _Writer._enum,
-    JavaClass: _Writer._class,
-    ClassDesc: _Writer._descriptor,
+    JavaObject: _Writer._write_object,
+    JavaArray: _Writer._write_array,
+    JavaEnum: _Writer._write_enum,
+    JavaClass: _Writer._write_class,
+    ClassDesc: _Writer._write_class_descriptor,
 }
 
 
-def _parts(desc: ClassDesc) -> list[Part]:
+def _hierarchy_layouts(desc: ClassDesc) -> list[Part]:
     chain = [desc]
     while chain[-1].superclass is not None:
         chain.append(chain[-1].superclass)
@@ -267,7 +267,7 @@ def _parts(desc: ClassDesc) -> list[Part]:
     return [Part(above, silent and above is not desc) for above in reversed(chain)]
 
 
-def _same(one: ClassDesc | None, other: ClassDesc | None) -> bool:
+def _are_descriptors_equal(one: ClassDesc | None, other: ClassDesc | None) -> bool:
     """Return whether two class descriptors have the same contents, including their superclasses.
 
     Comparing identity is not enough. A forwarded object graph comes from another stream, and has its own descriptors for the same classes.

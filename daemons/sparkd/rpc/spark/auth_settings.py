@@ -32,6 +32,6 @@ def auth_properties(auth: SparkAuth | None) -> dict[str, str]:
     return {AUTHENTICATE: "true", SECRET_KEY: auth.secret} | cipher_properties(auth) | fallback
 
 
-def assignments(properties: Mapping[str, str]) -> str:
+def format_properties(properties: Mapping[str, str]) -> str:
     """Format properties for an error message."""
     return ", ".join(f"{key}={value}" for key, value in properties.items())

@@ -53,14 +53,14 @@ class Builder:
         self._constants: dict[str, JavaObject] = {}
         self._second: JavaEnum | None = None
 
-    def info(self, name: str) -> Info:
+    def class_metadata(self, name: str) -> Info:
         """Return the metadata of a class in this Spark version."""
         try:
-            return self.line.info(name)
+            return self.line.class_metadata(name)
         except KeyError:
             raise MessageError(f"Spark {self.line.name} has no class {name}") from None
 
-    def can_read(self, desc: ClassDesc) -> bool:
+    def is_class_compatible(self, desc: ClassDesc) -> bool:
         """Return whether a class and its superclasses have the serialVersionUIDs that this Spark version expects.
 
         A class that is not in this version's class table is assumed to be compatible.
@@ -68,29 +68,29 @@ class Builder:
         known = self._readable.get((desc.name, desc.suid))
         if known is None:
             try:
-                known = self.line.info(desc.name).suid == desc.suid
+                known = self.line.class_metadata(desc.name).suid == desc.suid
             except KeyError:
                 known = True
             if len(self._readable) < _READABLE:
                 self._readable[desc.name, desc.suid] = known
-        return known and (desc.superclass is None or self.can_read(desc.superclass))
+        return known and (desc.superclass is None or self.is_class_compatible(desc.superclass))
 
-    def desc(self, name: str, only: tuple[str, ...] | None = None) -> ClassDesc:
+    def class_descriptor(self, name: str, only: tuple[str, ...] | None = None) -> ClassDesc:
         """Return a class descriptor. If `only` is given, other fields are omitted, and the Java reader uses their default values."""
         found = self._descs.get((name, only))
         if found is None:
-            info = self.info(name)
+            info = self.class_metadata(name)
             fields = tuple(one for one in info.fields if only is None or one.name in only)
-            above = self.desc(info.superclass, only) if info.superclass else None
+            above = self.class_descriptor(info.superclass, only) if info.superclass else None
             found = self._descs[name, only] = ClassDesc(info.name, info.suid, info.flags, fields, above)
         return found
 
-    def new(self, name: str, values: Mapping[str, Node]) -> JavaObject:
+    def new_java_object(self, name: str, values: Mapping[str, Node]) -> JavaObject:
         """Return an object with all fields of its class. Fields that are not in `values` get Java's default values."""
         template = self._templates.get(name)
         if template is None:
-            desc = self.desc(name)
-            rows = tuple({one.name: _DEFAULTS.get(one.code, 0) for one in part.fields} for part in desc.chain())
+            desc = self.class_descriptor(name)
+            rows = tuple({one.name: _DEFAULTS.get(one.code, 0) for one in part.fields} for part in desc.class_hierarchy())
             template = self._templates[name] = (desc, rows)
         desc, rows = template
         data, placed = [], 0
@@ -102,23 +102,25 @@ class Builder:
             raise MessageError(f"{name} in Spark {self.line.name} does not have all of the given fields")
         return JavaObject(desc, data)
 
-    def partial(self, name: str, values: Mapping[str, Node]) -> JavaObject:
+    def new_partial_object(self, name: str, values: Mapping[str, Node]) -> JavaObject:
         """Return an object that contains only the given fields. Each value is stored under the class that declares the field."""
-        desc = self.desc(name, tuple(values))
-        return JavaObject(desc, [ClassData({one.name: values[one.name] for one in part.fields}) for part in desc.chain()])
+        desc = self.class_descriptor(name, tuple(values))
+        return JavaObject(desc, [ClassData({one.name: values[one.name] for one in part.fields}) for part in desc.class_hierarchy()])
 
-    def with_class(self, name: str, values: Mapping[str, Node], other: str) -> JavaObject:
+    def new_version_probe_object(self, name: str, values: Mapping[str, Node], other: str) -> JavaObject:
         """Return an object with an extra field that refers to the class `other`, in order to probe the receiver's Spark version.
 
         The receiving JVM fails if its serialVersionUID for `other` differs, and otherwise ignores the field.
         """
-        known = self.new(name, values)
+        known = self.new_java_object(name, values)
         more = Field("L", "sparkdClass", "Ljava/lang/Class;")
         desc = known.desc
         wider = ClassDesc(desc.name, desc.suid, desc.flags, (*desc.fields, more), desc.superclass)
-        return JavaObject(wider, [*known.data[:-1], ClassData({**known.data[-1].values, more.name: JavaClass(self.desc(other))})])
+        return JavaObject(
+            wider, [*known.data[:-1], ClassData({**known.data[-1].values, more.name: JavaClass(self.class_descriptor(other))})]
+        )
 
-    def constant(self, key: str, make: Callable[[Builder], JavaObject]) -> JavaObject:
+    def cached_object(self, key: str, make: Callable[[Builder], JavaObject]) -> JavaObject:
         """Return the result of `make`, cached under `key`."""
         found = self._constants.get(key)
         if found is None:
@@ -127,94 +129,98 @@ class Builder:
 
     # --- Scala
 
-    def module(self, name: str) -> JavaObject:
+    def scala_singleton(self, name: str) -> JavaObject:
         """Return the serialized form of a Scala singleton object.
 
         Scala 2.12 expects a plain instance without fields. Scala 2.13 expects a proxy object that names the singleton's class.
         """
         found = self._modules.get(name)
         if found is None:
-            proxied = {} if self._scala_212 else {"moduleClass": JavaClass(self.desc(name))}
-            found = self.partial(name, {}) if self._scala_212 else self.new(scala.MODULE_PROXY, proxied)
+            proxied = {} if self._scala_212 else {"moduleClass": JavaClass(self.class_descriptor(name))}
+            found = self.new_partial_object(name, {}) if self._scala_212 else self.new_java_object(scala.MODULE_PROXY, proxied)
             self._modules[name] = found
         return found
 
-    def option(self, node: Node, given: bool) -> JavaObject:
+    def scala_option(self, node: Node, given: bool) -> JavaObject:
         """Return Scala's Some(node) if `given` is true, otherwise Scala's None."""
-        return self.new(scala.SOME, {"value": node}) if given else self.module(scala.NONE)
+        return self.new_java_object(scala.SOME, {"value": node}) if given else self.scala_singleton(scala.NONE)
 
-    def integer(self, value: int) -> JavaObject:
+    def java_integer(self, value: int) -> JavaObject:
         """Return a java.lang.Integer."""
-        return self.new("java.lang.Integer", {"value": value})
+        return self.new_java_object("java.lang.Integer", {"value": value})
 
-    def boolean(self, value: bool) -> JavaObject:
+    def java_boolean(self, value: bool) -> JavaObject:
         """Return a java.lang.Boolean."""
-        return self.new("java.lang.Boolean", {"value": value})
+        return self.new_java_object("java.lang.Boolean", {"value": value})
 
-    def sequence(self, nodes: Sequence[Node]) -> JavaObject:
+    def scala_list(self, nodes: Sequence[Node]) -> JavaObject:
         """Return an immutable List, which is valid for Seq and List fields in both Scala versions."""
         if self._scala_212:
-            proxy = self.new(scala.LIST_PROXY, {})
-            proxy.data[-1].annotations = [*nodes, self.module(scala.LIST_END)]
+            proxy = self.new_java_object(scala.LIST_PROXY, {})
+            proxy.data[-1].annotations = [*nodes, self.scala_singleton(scala.LIST_END)]
             return proxy
-        proxy = self.new(scala.DEFAULT_PROXY, {"factory": self._factory("IterableFactory", "scala.collection.immutable.List$")})
+        proxy = self.new_java_object(
+            scala.DEFAULT_PROXY, {"factory": self._scala_collection_factory("IterableFactory", "scala.collection.immutable.List$")}
+        )
         if nodes:  # Scala serializes a non-empty List with the size -1 (unknown) and an end marker.
-            proxy.data[-1].annotations = [Block(_INT.pack(-1)), *nodes, self.module(scala.SEQUENCE_END)]
+            proxy.data[-1].annotations = [Block(_INT.pack(-1)), *nodes, self.scala_singleton(scala.SEQUENCE_END)]
         else:
             proxy.data[-1].annotations = [Block(_INT.pack(0))]
         return proxy
 
-    def mapping(self, entries: Sequence[tuple[Node, Node]]) -> JavaObject:
+    def scala_map(self, entries: Sequence[tuple[Node, Node]]) -> JavaObject:
         """Return an immutable Map. Like Scala, this uses Map1 to Map4 for up to four entries and a HashMap for more."""
         if not entries:
-            return self.module(scala.EMPTY_MAP)
+            return self.scala_singleton(scala.EMPTY_MAP)
         if len(entries) <= 4:
             name = f"{scala.SMALL_MAP}{len(entries)}"
-            mangled = {field.name.rpartition("$$")[2]: field.name for field in self.info(name).fields}
+            mangled = {field.name.rpartition("$$")[2]: field.name for field in self.class_metadata(name).fields}
             values = {}
             for n, (key, value) in enumerate(entries, 1):
                 values[mangled[f"key{n}"]], values[mangled[f"value{n}"]] = key, value
-            return self.new(name, values)
+            return self.new_java_object(name, values)
         if self._scala_212:
-            proxy = self.new(scala.HASH_MAP_PROXY, {})
+            proxy = self.new_java_object(scala.HASH_MAP_PROXY, {})
             flat = [node for entry in entries for node in entry]
         else:
-            proxy = self.new(scala.DEFAULT_PROXY, {"factory": self._factory("MapFactory", "scala.collection.immutable.HashMap$")})
-            flat = [self.new(scala.TUPLE, {"_1": key, "_2": value}) for key, value in entries]
+            proxy = self.new_java_object(
+                scala.DEFAULT_PROXY, {"factory": self._scala_collection_factory("MapFactory", "scala.collection.immutable.HashMap$")}
+            )
+            flat = [self.new_java_object(scala.TUPLE, {"_1": key, "_2": value}) for key, value in entries]
         proxy.data[-1].annotations = [Block(_INT.pack(len(entries))), *flat]
         return proxy
 
-    def enumeration(self, module: str, number: int) -> JavaObject:
+    def scala_enum_value(self, module: str, number: int) -> JavaObject:
         """Return a scala.Enumeration value. The name is omitted, because the receiver looks it up by number."""
         found = self._values.get((module, number))
         if found is None:
-            owner = self.module(module)
+            owner = self.scala_singleton(module)
             values = {"i": number, "name": None, "$outer": owner, "scala$Enumeration$$outerEnum": owner}
-            found = self._values[module, number] = self.new(scala.ENUMERATION_VALUE, values)
+            found = self._values[module, number] = self.new_java_object(scala.ENUMERATION_VALUE, values)
         return found
 
-    def seconds(self, value: int) -> JavaObject:
+    def scala_duration(self, value: int) -> JavaObject:
         """Return a FiniteDuration of `value` seconds."""
         if self._second is None:
             above = ClassDesc("java.lang.Enum", 0, SC_SERIALIZABLE | SC_ENUM)
             unit = ClassDesc("java.util.concurrent.TimeUnit", 0, SC_SERIALIZABLE | SC_ENUM, (), above)
             self._second = JavaEnum(unit, "SECONDS")
-        return self.new("scala.concurrent.duration.FiniteDuration", {"length": value, "unit": self._second})
+        return self.new_java_object("scala.concurrent.duration.FiniteDuration", {"length": value, "unit": self._second})
 
-    def _factory(self, kind: str, of: str) -> JavaObject:
+    def _scala_collection_factory(self, kind: str, of: str) -> JavaObject:
         found = self._factories.get(of)
         if found is None:
-            values = {"factory": self.module(of)}
-            found = self._factories[of] = self.new(f"scala.collection.{kind}$ToFactory", values)
+            values = {"factory": self.scala_singleton(of)}
+            found = self._factories[of] = self.new_java_object(f"scala.collection.{kind}$ToFactory", values)
         return found
 
     # --- Java
 
-    def exception(self, message: str) -> JavaObject:
+    def java_exception(self, message: str) -> JavaObject:
         """Return a java.lang.Exception without a cause or a stack trace."""
-        return self.partial("java.lang.Exception", {"detailMessage": message})
+        return self.new_partial_object("java.lang.Exception", {"detailMessage": message})
 
-    def strings(self, values: Sequence[str]) -> JavaArray:
+    def java_string_array(self, values: Sequence[str]) -> JavaArray:
         """Return a String[]."""
         desc = ClassDesc("[Ljava.lang.String;", -5921575005990323385, SC_SERIALIZABLE)
         return JavaArray(desc, list(values))
@@ -225,4 +231,4 @@ class _Line(Protocol):
     def name(self) -> str: ...
     @property
     def scala(self) -> str: ...
-    def info(self, class_name: str, /) -> Info: ...
+    def class_metadata(self, class_name: str, /) -> Info: ...

@@ -85,9 +85,10 @@ class GcmCipher:
         starts = range(0, len(frame), PLAIN_BYTES)
         size = (8 + self._header + len(frame) + TAG_BYTES * len(starts)).to_bytes(8, "big")
         salt, prefix = os.urandom(len(self._key)), os.urandom(PREFIX_BYTES)
-        record = self._record_key(salt, size)
+        record = self._derive_record_key(salt, size)
         segments = (
-            record.encrypt(_nonce(prefix, number, at == starts[-1]), frame[at : at + PLAIN_BYTES], None) for number, at in enumerate(starts)
+            record.encrypt(_segment_nonce(prefix, number, at == starts[-1]), frame[at : at + PLAIN_BYTES], None)
+            for number, at in enumerate(starts)
         )
         return b"".join((size, bytes((self._header,)), salt, prefix, *segments))
 
@@ -95,10 +96,12 @@ class GcmCipher:
         """Add received bytes, and return the plaintext of the segments that are now complete. Raises FrameError."""
         buffer, plain = self._buffer, []
         buffer += data
-        while (self._left or self._start_record()) and len(buffer) >= (size := min(self._left, SEGMENT_BYTES)):
+        while (self._left or self._read_record_header()) and len(buffer) >= (size := min(self._left, SEGMENT_BYTES)):
             assert self._record is not None  # noqa: S101 Narrows the type; _start_record has set the key.
             try:
-                plain.append(self._record.decrypt(_nonce(self._prefix, self._segment, size == self._left), bytes(buffer[:size]), None))
+                plain.append(
+                    self._record.decrypt(_segment_nonce(self._prefix, self._segment, size == self._left), bytes(buffer[:size]), None)
+                )
             except InvalidTag:
                 raise FrameError("an encrypted record is corrupt or was encrypted with another key") from None
             del buffer[:size]
@@ -106,7 +109,7 @@ class GcmCipher:
             self._segment += 1
         return b"".join(plain)
 
-    def _start_record(self) -> bool:
+    def _read_record_header(self) -> bool:
         """Consume a record's header. Return False if the header is incomplete."""
         buffer, end = self._buffer, 8 + self._header
         if len(buffer) < 9:
@@ -116,14 +119,14 @@ class GcmCipher:
             raise FrameError(f"an encrypted record has an invalid header, or exceeds the limit of {RECORD_LIMIT} bytes")
         if len(buffer) < end:
             return False
-        self._record = self._record_key(bytes(buffer[9 : end - PREFIX_BYTES]), bytes(buffer[:8]))
+        self._record = self._derive_record_key(bytes(buffer[9 : end - PREFIX_BYTES]), bytes(buffer[:8]))
         self._prefix, self._segment, self._left = bytes(buffer[end - PREFIX_BYTES : end]), 0, size - end
         del buffer[:end]
         return True
 
-    def _record_key(self, salt: bytes, size: bytes) -> AESGCM:
+    def _derive_record_key(self, salt: bytes, size: bytes) -> AESGCM:
         return AESGCM(hkdf(self._key, salt, size, len(self._key)))
 
 
-def _nonce(prefix: bytes, segment: int, last: bool) -> bytes:
+def _segment_nonce(prefix: bytes, segment: int, last: bool) -> bytes:
     return prefix + segment.to_bytes(4, "big") + bytes((last,))

@@ -10,36 +10,61 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
-from ...shared.versions import numbers_of
+from ...shared.versions import parse_version
 from ..java import reader, writer
 from ..java.graph import JavaObject, Limits, Node
 from ..java.tags import printable_name
 from ..suid.lines import SparkVersion, SparkVersions
 from . import kinds, messages, scala
 from .build import Builder
-from .kinds import BOOL, DRIVER_STATE, ERROR, EXECUTOR_STATE, INT, NAME, REF, RESOURCES, TEXT, DecodeState, Kind, Shape, option, sequence
+from .kinds import (
+    BOOL,
+    DRIVER_STATE,
+    ERROR,
+    EXECUTOR_STATE,
+    INT,
+    NAME,
+    REF,
+    RESOURCES,
+    TEXT,
+    DecodeState,
+    Kind,
+    Shape,
+    option_converter,
+    sequence_converter,
+)
 from .messages import AppDescription, DriverDesc, Message, MessageError, Unknown
 
-__all__ = ["MessageError", "Unknown", "application", "decode", "description", "driver", "encode"]
+__all__ = [
+    "MessageError",
+    "Unknown",
+    "decode",
+    "decode_app_description",
+    "decode_app_description_graph",
+    "decode_driver_description",
+    "encode",
+]
 
 #: With these limits, decoding a message takes under 0.1 s of event loop time and 20 MiB of memory. They are high enough for the largest
 #: driver or application description that the master accepts, 256 KiB.
 _LIMITS = Limits(size=1024 * 1024, objects=50_000, elements=250_000, supers=6)
 
 
-def _shape(python: type[Any], **kinds_of: Kind) -> Shape:
+def _define_message_converter(python: type[Any], **kinds_of: Kind) -> Shape:
     return Shape(python, python.java, **kinds_of)
 
 
-_EXECUTOR_RESPONSE = _shape(messages.WorkerExecutorStateResponse, desc=kinds.EXECUTOR.kind(), resources=RESOURCES)
-_DRIVER_RESPONSE = _shape(messages.WorkerDriverStateResponse, driver_id=NAME, resources=RESOURCES)
-_ID = option(NAME)
-_REASON = option(TEXT)
+_EXECUTOR_RESPONSE = _define_message_converter(
+    messages.WorkerExecutorStateResponse, desc=kinds.EXECUTOR.field_converter(), resources=RESOURCES
+)
+_DRIVER_RESPONSE = _define_message_converter(messages.WorkerDriverStateResponse, driver_id=NAME, resources=RESOURCES)
+_ID = option_converter(NAME)
+_REASON = option_converter(TEXT)
 
 _SHAPES = (
-    _shape(messages.CheckExistence, name=NAME),
+    _define_message_converter(messages.CheckExistence, name=NAME),
     # worker to master
-    _shape(
+    _define_message_converter(
         messages.RegisterWorker,
         id=NAME,
         host=NAME,
@@ -51,32 +76,37 @@ _SHAPES = (
         master_address=kinds.ADDRESS,
         resources=RESOURCES,
     ),
-    _shape(
+    _define_message_converter(
         messages.ExecutorStateChanged,
         app_id=NAME,
         exec_id=INT,
         state=EXECUTOR_STATE,
         message=_REASON,
-        exit_status=option(kinds.BOXED_INT),
+        exit_status=option_converter(kinds.BOXED_INT),
     ),
-    _shape(messages.DriverStateChanged, driver_id=NAME, state=DRIVER_STATE, exception=option(ERROR)),
+    _define_message_converter(messages.DriverStateChanged, driver_id=NAME, state=DRIVER_STATE, exception=option_converter(ERROR)),
     _EXECUTOR_RESPONSE,
     _DRIVER_RESPONSE,
-    _shape(
+    _define_message_converter(
         messages.WorkerSchedulerStateResponse,
         id=NAME,
-        exec_responses=sequence(_EXECUTOR_RESPONSE.kind()),
-        driver_responses=sequence(_DRIVER_RESPONSE.kind()),
+        exec_responses=sequence_converter(_EXECUTOR_RESPONSE.field_converter()),
+        driver_responses=sequence_converter(_DRIVER_RESPONSE.field_converter()),
     ),
-    _shape(messages.WorkerLatestState, id=NAME, executors=sequence(kinds.EXECUTOR.kind()), driver_ids=sequence(NAME)),
-    _shape(messages.Heartbeat, worker_id=NAME, worker=REF),
-    _shape(messages.WorkerDecommissioning, id=NAME, worker_ref=REF),
+    _define_message_converter(
+        messages.WorkerLatestState,
+        id=NAME,
+        executors=sequence_converter(kinds.EXECUTOR.field_converter()),
+        driver_ids=sequence_converter(NAME),
+    ),
+    _define_message_converter(messages.Heartbeat, worker_id=NAME, worker=REF),
+    _define_message_converter(messages.WorkerDecommissioning, id=NAME, worker_ref=REF),
     # master to worker
-    _shape(messages.RegisteredWorker, master=REF, master_web_ui_url=NAME, master_address=kinds.ADDRESS, duplicate=BOOL),
-    _shape(messages.RegisterWorkerFailed, message=TEXT),
-    _shape(messages.MasterInStandby),
-    _shape(messages.ReconnectWorker, master_url=NAME),
-    _shape(
+    _define_message_converter(messages.RegisteredWorker, master=REF, master_web_ui_url=NAME, master_address=kinds.ADDRESS, duplicate=BOOL),
+    _define_message_converter(messages.RegisterWorkerFailed, message=TEXT),
+    _define_message_converter(messages.MasterInStandby),
+    _define_message_converter(messages.ReconnectWorker, master_url=NAME),
+    _define_message_converter(
         messages.LaunchExecutor,
         master_url=NAME,
         app_id=NAME,
@@ -87,51 +117,51 @@ _SHAPES = (
         memory=INT,
         resources=RESOURCES,
     ),
-    _shape(messages.LaunchDriver, driver_id=NAME, driver_desc=kinds.DRIVER, resources=RESOURCES),
-    _shape(messages.KillExecutor, master_url=NAME, app_id=NAME, exec_id=INT),
-    _shape(messages.KillDriver, driver_id=NAME),
-    _shape(messages.ApplicationFinished, id=NAME),
-    _shape(messages.DecommissionWorker),
-    _shape(messages.MasterChanged, master=REF, master_web_ui_url=NAME),
+    _define_message_converter(messages.LaunchDriver, driver_id=NAME, driver_desc=kinds.DRIVER, resources=RESOURCES),
+    _define_message_converter(messages.KillExecutor, master_url=NAME, app_id=NAME, exec_id=INT),
+    _define_message_converter(messages.KillDriver, driver_id=NAME),
+    _define_message_converter(messages.ApplicationFinished, id=NAME),
+    _define_message_converter(messages.DecommissionWorker),
+    _define_message_converter(messages.MasterChanged, master=REF, master_web_ui_url=NAME),
     # application to master
-    _shape(messages.RegisterApplication, app_description=kinds.APPLICATION, driver=REF),
-    _shape(messages.UnregisterApplication, app_id=NAME),
-    _shape(messages.MasterChangeAcknowledged, app_id=NAME),
-    _shape(messages.RequestExecutors, app_id=NAME, resource_profile_to_total_execs=kinds.TOTALS),
-    _shape(messages.KillExecutors, app_id=NAME, executor_ids=sequence(NAME)),
+    _define_message_converter(messages.RegisterApplication, app_description=kinds.APPLICATION, driver=REF),
+    _define_message_converter(messages.UnregisterApplication, app_id=NAME),
+    _define_message_converter(messages.MasterChangeAcknowledged, app_id=NAME),
+    _define_message_converter(messages.RequestExecutors, app_id=NAME, resource_profile_to_total_execs=kinds.TOTALS),
+    _define_message_converter(messages.KillExecutors, app_id=NAME, executor_ids=sequence_converter(NAME)),
     # master to application
-    _shape(messages.RegisteredApplication, app_id=NAME, master=REF),
-    _shape(messages.ExecutorAdded, id=INT, worker_id=NAME, host_port=NAME, cores=INT, memory=INT),
-    _shape(
+    _define_message_converter(messages.RegisteredApplication, app_id=NAME, master=REF),
+    _define_message_converter(messages.ExecutorAdded, id=INT, worker_id=NAME, host_port=NAME, cores=INT, memory=INT),
+    _define_message_converter(
         messages.ExecutorUpdated,
         id=INT,
         state=EXECUTOR_STATE,
         message=_REASON,
-        exit_status=option(kinds.BOXED_INT),
+        exit_status=option_converter(kinds.BOXED_INT),
         worker_host=_ID,
     ),
-    _shape(messages.ApplicationRemoved, message=TEXT),
-    _shape(messages.WorkerRemoved, id=NAME, host=NAME, message=TEXT),
-    _shape(messages.IsExecutorAlive, executor_id=NAME),
-    _shape(messages.GetExecutorEndpointRef, executor_id=NAME),
+    _define_message_converter(messages.ApplicationRemoved, message=TEXT),
+    _define_message_converter(messages.WorkerRemoved, id=NAME, host=NAME, message=TEXT),
+    _define_message_converter(messages.IsExecutorAlive, executor_id=NAME),
+    _define_message_converter(messages.GetExecutorEndpointRef, executor_id=NAME),
     # spark-submit and master
-    _shape(messages.RequestSubmitDriver, driver_description=kinds.DRIVER),
-    _shape(messages.SubmitDriverResponse, master=REF, success=BOOL, driver_id=_ID, message=TEXT),
-    _shape(messages.RequestKillDriver, driver_id=NAME),
-    _shape(messages.KillDriverResponse, master=REF, driver_id=NAME, success=BOOL, message=TEXT),
-    _shape(messages.RequestDriverStatus, driver_id=NAME),
-    _shape(
+    _define_message_converter(messages.RequestSubmitDriver, driver_description=kinds.DRIVER),
+    _define_message_converter(messages.SubmitDriverResponse, master=REF, success=BOOL, driver_id=_ID, message=TEXT),
+    _define_message_converter(messages.RequestKillDriver, driver_id=NAME),
+    _define_message_converter(messages.KillDriverResponse, master=REF, driver_id=NAME, success=BOOL, message=TEXT),
+    _define_message_converter(messages.RequestDriverStatus, driver_id=NAME),
+    _define_message_converter(
         messages.DriverStatusResponse,
         found=BOOL,
-        state=option(DRIVER_STATE),
+        state=option_converter(DRIVER_STATE),
         worker_id=_ID,
         worker_host_port=_ID,
-        exception=option(ERROR),
+        exception=option_converter(ERROR),
     ),
-    _shape(messages.RequestKillAllDrivers),
-    _shape(messages.KillAllDriversResponse, master=REF, success=BOOL, message=TEXT),
-    _shape(messages.RequestClearCompletedDriversAndApps),
-    _shape(messages.RequestReadyz),
+    _define_message_converter(messages.RequestKillAllDrivers),
+    _define_message_converter(messages.KillAllDriversResponse, master=REF, success=BOOL, message=TEXT),
+    _define_message_converter(messages.RequestClearCompletedDriversAndApps),
+    _define_message_converter(messages.RequestReadyz),
 )
 _FAILURE = messages.Failure.java
 _BY_JAVA = {shape.java: shape for shape in _SHAPES}
@@ -147,35 +177,35 @@ def decode(
 
     Raises StreamError if the Java stream is invalid, and MessageError if its object is not a valid message.
     """
-    node = reader.read(stream, limits)
+    node = reader.deserialize(stream, limits)
     reading = DecodeState(lines)
-    message = _read(reading, node)
-    fits = reading.lines()
+    message = _graph_to_message(reading, node)
+    fits = reading.matching_spark_versions()
     if isinstance(message, messages.RegisterApplication) and len(fits) > 1:
-        fits = _by_options(message.app_description.command.java_opts, fits)
+        fits = _filter_versions_by_jvm_options(message.app_description.command.java_opts, fits)
     return message, fits
 
 
 def encode(message: Message | messages.CheckLine | bool, line: SparkVersion) -> bytes:
     """Serialize a message for the given Spark version. Raises MessageError if that version does not have the message."""
-    return writer.write(_write(_builder(line), message))
+    return writer.serialize(_message_to_graph(_builder_for_version(line), message))
 
 
-def application(payload: bytes, lines: SparkVersions) -> AppDescription:
+def decode_app_description(payload: bytes, lines: SparkVersions) -> AppDescription:
     """Decode a serialized ApplicationDescription. Raises StreamError, MessageError.
 
     `payload` holds either the description itself, or a RegisterApplication or LaunchExecutor message that contains the description.
     """
-    return description(_extract_description(payload, "appDescription", "appDesc"), lines)
+    return decode_app_description_graph(_extract_description(payload, "appDescription", "appDesc"), lines)
 
 
-def description(node: Node, lines: SparkVersions) -> AppDescription:
+def decode_app_description_graph(node: Node, lines: SparkVersions) -> AppDescription:
     """Decode an ApplicationDescription from its object graph, such as LaunchExecutor.app_desc. Raises MessageError."""
     read: AppDescription = kinds.APPLICATION.read(DecodeState(lines), node)
     return read
 
 
-def driver(payload: bytes, lines: SparkVersions) -> DriverDesc:
+def decode_driver_description(payload: bytes, lines: SparkVersions) -> DriverDesc:
     """Decode a serialized DriverDescription. Raises StreamError, MessageError.
 
     `payload` holds either the description itself, or a RequestSubmitDriver or LaunchDriver message that contains the description.
@@ -189,10 +219,10 @@ def _extract_description(payload: bytes, *fields: str) -> Node:
 
     `fields` lists the possible names of the description's field. If the object has none of these fields, return the object itself.
     """
-    node = reader.read(payload, _LIMITS)
+    node = reader.deserialize(payload, _LIMITS)
     for field in fields:
-        if isinstance(node, JavaObject) and node.name.startswith(messages.DEPLOY):
-            node = node.get(field, node)
+        if isinstance(node, JavaObject) and node.class_name.startswith(messages.DEPLOY):
+            node = node.get_field(field, node)
     return node
 
 
@@ -200,55 +230,55 @@ def _extract_description(payload: bytes, *fields: str) -> Node:
 _OPTIONS_SINCE = {"--sun-misc-unsafe-memory-access=allow": (4, 2)}
 
 
-def _by_options(options: Collection[str], fits: tuple[SparkVersion, ...]) -> tuple[SparkVersion, ...]:
+def _filter_versions_by_jvm_options(options: Collection[str], fits: tuple[SparkVersion, ...]) -> tuple[SparkVersion, ...]:
     """Return the Spark versions in `fits` that match the executor JVM options, or all of `fits` if none matches.
 
     Spark 4.1 and 4.2 serialize a registration identically, but add different default options.
     """
     for given, since in _OPTIONS_SINCE.items():
         has = given in options
-        fits = tuple(line for line in fits if (numbers_of(line.name) >= since) == has) or fits
+        fits = tuple(line for line in fits if (parse_version(line.name) >= since) == has) or fits
     return fits
 
 
-def _read(reading: DecodeState, node: Node) -> Any:
+def _graph_to_message(reading: DecodeState, node: Node) -> Any:
     if not isinstance(node, JavaObject):
         if node is None or type(node) is str:
             return node
-        return Unknown(scala.kind(node))
-    if node.name in scala.BOXES:
-        return scala.unbox(node)
-    name = scala.module(node) or node.name
+        return Unknown(scala.describe_node_type(node))
+    if node.class_name in scala.BOXES:
+        return scala.unbox_primitive(node)
+    name = scala.singleton_class_name(node) or node.class_name
     shape = _BY_JAVA.get(name)
-    if shape is not None and node.name == name:
-        return shape.read(reading, node)
+    if shape is not None and node.class_name == name:
+        return shape.read_object(reading, node)
     if shape is not None and name.endswith("$"):  # Scala 2.13 serializes a case object as a proxy that names its class.
-        reading.narrow(node.get("moduleClass").desc)
+        reading.narrow_spark_versions(node.get_field("moduleClass").desc)
         return shape.python()
     if name == _FAILURE:
-        return messages.Failure(scala.exception(reading.instance(node, _FAILURE).get("e")))
+        return messages.Failure(scala.read_exception_message(reading.require_instance_of(node, _FAILURE).get_field("e")))
     return Unknown(printable_name(name))
 
 
-def _write(builder: Builder, message: Message | messages.CheckLine | bool) -> Node:
+def _message_to_graph(builder: Builder, message: Message | messages.CheckLine | bool) -> Node:
     if isinstance(message, bool):
-        return builder.boolean(message)
+        return builder.java_boolean(message)
     if isinstance(message, messages.Failure):
-        return builder.new(_FAILURE, {"e": builder.exception(message.message)})
+        return builder.new_java_object(_FAILURE, {"e": builder.java_exception(message.message)})
     if isinstance(message, messages.CheckLine):
-        return builder.with_class(message.java, {"name": message.name}, message.telling)
+        return builder.new_version_probe_object(message.java, {"name": message.name}, message.telling)
     shape = _BY_PYTHON.get(type(message))
     if shape is None:
         raise MessageError(f"{type(message).__name__} is not a Spark RPC message")
     if shape.java.endswith("$"):
-        return builder.module(shape.java)
-    return shape.write(builder, message)
+        return builder.scala_singleton(shape.java)
+    return shape.write_object(builder, message)
 
 
 _builders: dict[SparkVersion, Builder] = {}
 
 
-def _builder(line: SparkVersion) -> Builder:
+def _builder_for_version(line: SparkVersion) -> Builder:
     found = _builders.get(line)
     if found is None:
         found = _builders[line] = Builder(line)

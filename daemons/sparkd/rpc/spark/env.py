@@ -23,9 +23,9 @@ from time import perf_counter
 from typing import TYPE_CHECKING, Any, Protocol, cast, get_args
 
 from ... import audit
-from ...util.admission import RPC_LIMIT, RPC_READ_BYTES, AdmissionPolicy, limit_reads
+from ...util.admission import RPC_LIMIT, RPC_READ_BYTES, AdmissionPolicy, set_max_read_size
 from ...util.log_limit import LogLimit
-from ..control import watch_silence
+from ..control import enable_tcp_keepalive
 from . import frames
 from .frames import AuthError, Frame, FrameError, Request, Unsupported
 from .messages import Address, CheckExistence, Message, Ref
@@ -68,19 +68,19 @@ _MESSAGES = frozenset(get_args(Message))
 class Handler(Protocol):
     """Callbacks through which a SparkEnv delivers messages."""
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         """Return the names of the local endpoints. Spark processes query whether an endpoint exists before they use it."""
 
-    async def received(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> None:
+    async def handle_message(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> None:
         """Handle a one-way message. `stream` is its serialized form.
 
         No further message is read from the peer until this method returns. The method must therefore not wait for a response from the peer.
         """
 
-    async def asked(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
+    async def handle_request(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
         """Return the response to a request, or None to send no response. Without a response, the sender times out after 120 s."""
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         """Handle a closed connection. Called once for each incoming or outgoing connection."""
 
 
@@ -99,7 +99,7 @@ class SparkEnvCounters:
 
 
 class SparkEnv:
-    """A Spark RpcEnv without a listening socket. The caller passes accepted connections to `serve`, and `dial` opens outgoing ones."""
+    """A Spark RpcEnv without a listening socket. The caller passes accepted connections to `serve_connection`, and `connect_to_peer` opens outgoing ones."""
 
     def __init__(
         self,
@@ -143,34 +143,34 @@ class SparkEnv:
         self._spent_s = 0.0  # Seconds spent decoding messages in the current event loop iteration.
         self._resolvers: ThreadPoolExecutor | None = None
 
-    def ref(self, name: str) -> Ref:
+    def endpoint_ref(self, name: str) -> Ref:
         """Return a reference to the local endpoint with this name."""
         return Ref(name, self.me)
 
-    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, first: bytes = b"") -> None:
+    async def serve_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, first: bytes = b"") -> None:
         """Serve an accepted connection until it is closed. `first` holds bytes that the caller has already read from it."""
         peer = Peer(self.me, self._lines, self._codec, writer)
-        if self._closed or not self._has_capacity(peer):
+        if self._closed or not self._check_connection_limits(peer):
             writer.transport.abort()
             return
-        watch_silence(writer)
+        enable_tcp_keepalive(writer)
         self.counts.accepted += 1
-        self.admission.add(peer, writer.transport, functools.partial(self._evict, peer))
+        self.admission.track_connection(peer, writer.transport, functools.partial(self._evict_peer, peer))
         await self._run_connection(peer, reader, writer, first)
 
-    def _evict(self, peer: Peer) -> None:
+    def _evict_peer(self, peer: Peer) -> None:
         self.counts.too_many += 1
         peer.abort()
 
-    async def dial(self, address: Address, line: SparkVersion, timeout_s: float = 3.0, user: User | None = None) -> Peer:
+    async def connect_to_peer(self, address: Address, line: SparkVersion, timeout_s: float = 3.0, user: User | None = None) -> Peer:
         """Connect to another RpcEnv and authenticate, each within `timeout_s`. Raises OSError (including AuthError), TimeoutError."""
         if self._closed:
             raise OSError("cannot connect: the RPC environment is closed")
         if self._keyring is not None and user is None:
             raise OSError("this master's users file has no secret for the owner")
         async with asyncio.timeout(timeout_s):
-            reader, writer = await self._open(await self._resolve(address.host), address.port)
-        watch_silence(writer)
+            reader, writer = await self._connect_to_first_reachable(await self._resolve_host(address.host), address.port)
+        enable_tcp_keepalive(writer)
         peer = Peer(self.me, self._lines, self._codec, writer, address=address, line=line)
         if self._auth is not None:
             peer.user = user
@@ -204,42 +204,42 @@ class SparkEnv:
         self, auth: SparkAuth, peer: Peer, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, first: bytes
     ) -> None:
         """Run the server's handshake. Raises AuthError, FrameError, OSError."""
-        limit_reads(writer.transport, RPC_READ_BYTES)
+        set_max_read_size(writer.transport, RPC_READ_BYTES)
         handshake, user = self._handshake.ServerHandshake(auth), None
         try:
             async with asyncio.timeout(HANDSHAKE_S):
                 if self._keyring is not None:
                     frame, first = await self._handshake.read_first_frame(reader, first)
-                    user = await self._identify(self._keyring, peer, frame)
+                    user = await self._identify_user(self._keyring, peer, frame)
                     # No client has the random secret, so the handshake sends its usual rejection.
                     secret = user.secret if user is not None else secrets.token_hex()
                     handshake = self._handshake.ServerHandshake(replace(auth, secret=secret, sasl_fallback=False))
                 await self._handshake.authenticate(handshake, reader, writer, first)
         except TimeoutError:
             raise handshake.rejection or FrameError("timed out waiting for the authentication") from None
-        self.admission.remove(peer)
-        limit_reads(writer.transport)
+        self.admission.untrack_connection(peer)
+        set_max_read_size(writer.transport)
         peer.cipher, peer.user = handshake.cipher, user
         peer.parser.feed(handshake.plaintext)
 
-    async def _identify(self, keyring: Keyring, peer: Peer, frame: Frame) -> User | None:
+    async def _identify_user(self, keyring: Keyring, peer: Peer, frame: Frame) -> User | None:
         """Return the user whose secret sealed a peer's first frame, or None. Raises AuthError, FrameError."""
         if frame.type != frames.RPC_REQUEST or frame.body[:1] != bytes([frames.AUTH_ENGINE]):
             return None
         try:
-            return await keyring.identify(peer.host, frame.body)
+            return await keyring.identify_user(peer.host, frame.body)
         except AuthError as error:
-            peer.write(frames.failure_frame(frame.request_id, str(error)))
+            peer.write_frame(frames.encode_failure_frame(frame.request_id, str(error)))
             raise
 
-    async def _open(self, hosts: list[str], port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    async def _connect_to_first_reachable(self, hosts: list[str], port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         """Try each address in order and return the first successful connection. Raises OSError."""
         for host in hosts[:-1]:
             with contextlib.suppress(OSError):
                 return await asyncio.open_connection(host, port)
         return await asyncio.open_connection(hosts[-1], port)
 
-    async def _resolve(self, host: str) -> list[str]:
+    async def _resolve_host(self, host: str) -> list[str]:
         """Resolve a host name in a dedicated thread pool, so that slow DNS cannot block file I/O. Raises OSError, UnicodeError."""
         with contextlib.suppress(ValueError):
             return [str(ipaddress.ip_address(host.strip("[]")))]
@@ -266,7 +266,7 @@ class SparkEnv:
         for task in self._loops - {asyncio.current_task()}:
             task.cancel()
 
-    def _has_capacity(self, peer: Peer) -> bool:
+    def _check_connection_limits(self, peer: Peer) -> bool:
         if len(self.peers) < PEERS_LIMIT and self._hosts[peer.host] < PEERS_PER_HOST:
             return True
         self.counts.too_many += 1
@@ -285,8 +285,8 @@ class SparkEnv:
             if self._auth is not None and not peer.dialled:
                 await self._authenticate_incoming(self._auth, peer, reader, writer, first)
             else:
-                peer.feed(first)
-            await self._read(peer, reader)
+                peer.feed_received_bytes(first)
+            await self._read_and_dispatch_frames(peer, reader)
         except AuthError as error:
             self.counts.unauthenticated += 1
             self._warn_unauthenticated(peer, error)
@@ -303,7 +303,7 @@ class SparkEnv:
         finally:
             if why:
                 self._warn_once(peer, "connection_dropped", why, "the connection was closed")
-            self.admission.remove(peer)
+            self.admission.untrack_connection(peer)
             self._hosts[peer.host] -= 1
             if not self._hosts[peer.host]:
                 del self._hosts[peer.host]
@@ -314,44 +314,44 @@ class SparkEnv:
         self._buffered -= peer.buffered
         self.peers.discard(peer)
         peer.close()
-        peer.fail_requests()
+        peer.fail_pending_requests()
         try:
-            self._handler.lost(peer)
+            self._handler.handle_disconnect(peer)
         except Exception:
             log.exception("event=handler_failed peer=%s call=lost", peer.name)
 
-    async def _read(self, peer: Peer, reader: asyncio.StreamReader) -> None:
+    async def _read_and_dispatch_frames(self, peer: Peer, reader: asyncio.StreamReader) -> None:
         """Read and dispatch frames until the connection is closed. Raises FrameError, OSError."""
         clock = asyncio.get_running_loop().time
         parser, deadline = peer.parser, clock() + FIRST_FRAME_S
         while True:
             taken = 0
-            while not peer.closing and (frame := parser.next()) is not None:
+            while not peer.is_closing and (frame := parser.next_frame()) is not None:
                 if not peer.proven:
                     peer.proven = True
-                    self.admission.remove(peer)
-                if peer.unread > UNREAD:
+                    self.admission.untrack_connection(peer)
+                if peer.send_buffer_bytes > UNREAD:
                     await peer.drain()
-                await self._dispatch(peer, frame)
+                await self._dispatch_frame(peer, frame)
                 taken += 1
                 if taken % TURN == 0:
                     await asyncio.sleep(0)
-            if peer.closing:
+            if peer.is_closing:
                 return
-            self._account(peer)
-            idle = peer.proven and not peer.pending
+            self._enforce_buffer_limit(peer)
+            idle = peer.proven and not peer.pending_bytes
             if taken:
                 deadline = clock() + FRAME_S
-            data = await reader.read(CHUNK) if idle else await _read_until(reader, deadline, peer)
+            data = await reader.read(CHUNK) if idle else await _read_before_deadline(reader, deadline, peer)
             if not data:
                 return
             if idle:
                 deadline = clock() + FRAME_S
-            peer.feed(data)
+            peer.feed_received_bytes(data)
 
-    def _account(self, peer: Peer) -> None:
+    def _enforce_buffer_limit(self, peer: Peer) -> None:
         """Update the total size of partially received frames. If it exceeds the limit, disconnect the peer with the largest buffer."""
-        pending = peer.pending
+        pending = peer.pending_bytes
         if pending != peer.buffered:
             self._buffered += pending - peer.buffered
             peer.buffered = pending
@@ -360,14 +360,14 @@ class SparkEnv:
                 largest = max(self.peers, key=lambda one: (one.buffered, one is peer))
                 if largest is peer:
                     raise FrameError(why)
-                if self._log_limit.admit():
+                if self._log_limit.allow_log_line():
                     log.warning("event=connection_dropped peer=%s address=%s why=%s", largest.name, largest.address, json.dumps(why))
                 self.counts.malformed += 1
                 self._buffered -= largest.buffered
                 largest.buffered = 0
                 largest.abort()
 
-    async def _wait_for_turn(self) -> None:
+    async def _yield_if_over_time_budget(self) -> None:
         """Yield to the event loop if the current event loop iteration has already spent TURN_S seconds on decoding messages.
 
         This prevents a busy peer from delaying other peers, or the periodic state store write that keeps this master the active leader.
@@ -378,17 +378,17 @@ class SparkEnv:
             while self._spent_s >= TURN_S:
                 await asyncio.sleep(0)
 
-    def _spend(self, seconds: float) -> None:
+    def _record_decoding_time(self, seconds: float) -> None:
         if not self._spent_s:
-            asyncio.get_running_loop().call_soon(self._reset_spent)
+            asyncio.get_running_loop().call_soon(self._reset_decoding_time)
         self._spent_s += seconds
 
-    def _reset_spent(self) -> None:
+    def _reset_decoding_time(self) -> None:
         self._spent_s = 0.0
 
-    async def _dispatch(self, peer: Peer, frame: Frame) -> None:
+    async def _dispatch_frame(self, peer: Peer, frame: Frame) -> None:
         if frame.type in (frames.RPC_RESPONSE, frames.RPC_FAILURE):
-            peer.answered(frame)
+            peer.deliver_response(frame)
             return
         self.counts.messages += 1
         asked = frame.type == frames.RPC_REQUEST
@@ -396,32 +396,34 @@ class SparkEnv:
             request = frames.parse_request(frame.body)
         except Unsupported as error:
             if asked:  # Send the error to the client, so that it also appears in the client's log.
-                peer.write(frames.failure_frame(frame.request_id, str(error)))
+                peer.write_frame(frames.encode_failure_frame(frame.request_id, str(error)))
                 if error.falls_back:
                     self._warn_once(peer, "unsupported", error.kind, error.advice)
                     return
             raise
         if request.sender is not None and peer.address is None:
             peer.address = request.sender
-        await self._wait_for_turn()
+        await self._yield_if_over_time_budget()
         begun = perf_counter()
-        message, why = self._message(peer, request)
-        self._spend(perf_counter() - begun)
+        message, why = self._decode_message(peer, request)
+        self._record_decoding_time(perf_counter() - begun)
         if message is None:
             if asked:
-                peer.write(frames.failure_frame(frame.request_id, why))
+                peer.write_frame(frames.encode_failure_frame(frame.request_id, why))
         elif request.endpoint == VERIFIER:
             if asked and isinstance(message, CheckExistence):
-                peer.write(frames.response_frame(frame.request_id, peer.encode(message.name in self._handler.endpoints())))
+                peer.write_frame(
+                    frames.encode_response_frame(frame.request_id, peer.encode(message.name in self._handler.endpoint_names()))
+                )
         elif asked:
             await self._start_request(peer, frame.request_id, request, message)
         else:
             try:
-                await self._handler.received(peer, request.endpoint, message, request.stream)
+                await self._handler.handle_message(peer, request.endpoint, message, request.stream)
             except Exception:
                 log.exception("event=handler_failed peer=%s message=%s", peer.name, type(message).__name__)
 
-    def _message(self, peer: Peer, request: Request) -> tuple[Message | None, str]:
+    def _decode_message(self, peer: Peer, request: Request) -> tuple[Message | None, str]:
         """Decode a request. Return (message, "") on success, or (None, reason) if it is rejected."""
         try:
             value = peer.decode(request.stream)
@@ -435,7 +437,7 @@ class SparkEnv:
             self._warn_once(peer, "unreadable", name[:300], "not a message of Spark's standalone protocol")
             return None, f"{self.me} does not support the message type {name}"
         verifying = request.endpoint == VERIFIER and isinstance(value, CheckExistence)
-        if not verifying and request.endpoint not in self._handler.endpoints():
+        if not verifying and request.endpoint not in self._handler.endpoint_names():
             self._warn_once(peer, "no_endpoint", request.endpoint, f"{type(value).__name__} was sent to an endpoint that does not exist")
             return None, f"Could not find {request.endpoint} for {type(value).__name__}."
         return cast(Message, value), ""
@@ -443,24 +445,24 @@ class SparkEnv:
     async def _start_request(self, peer: Peer, request_id: int, request: Request, message: Message) -> None:
         if len(peer.running) >= ASKS_LIMIT:
             await asyncio.wait(peer.running, return_when=asyncio.FIRST_COMPLETED)
-        task = asyncio.create_task(self._answer(peer, request_id, request, message))
+        task = asyncio.create_task(self._answer_request(peer, request_id, request, message))
         for tasks in (peer.running, self._answering):
             tasks.add(task)
             task.add_done_callback(tasks.discard)
         await asyncio.sleep(0)  # Let the task start before the next message is read, so that the handler is called in order.
 
-    async def _answer(self, peer: Peer, request_id: int, request: Request, message: Message) -> None:
+    async def _answer_request(self, peer: Peer, request_id: int, request: Request, message: Message) -> None:
         name = type(message).__name__
         try:
-            answer = await self._handler.asked(peer, request.endpoint, message, request.stream)
+            answer = await self._handler.handle_request(peer, request.endpoint, message, request.stream)
             if answer is None:
                 log.debug("event=not_answered peer=%s message=%s", peer.name, name)
                 return
-            frame = frames.response_frame(request_id, peer.encode(answer))
+            frame = frames.encode_response_frame(request_id, peer.encode(answer))
         except Exception as error:
             log.exception("event=handler_failed peer=%s message=%s", peer.name, name)
-            frame = frames.failure_frame(request_id, f"{self.me} failed to handle {name} with {type(error).__name__}; see its log")
-        peer.write(frame)
+            frame = frames.encode_failure_frame(request_id, f"{self.me} failed to handle {name} with {type(error).__name__}; see its log")
+        peer.write_frame(frame)
 
     def _warn_unauthenticated(self, peer: Peer, error: AuthError) -> None:
         """Log an authentication failure at a limited rate. A later failure is logged again, because hosts have several users."""
@@ -468,7 +470,7 @@ class SparkEnv:
         now = asyncio.get_running_loop().time()
         if now >= self._auth_log_end:
             self._auth_logged, self._auth_log_end = set(), now + AUTH_LOG_S
-        if (peer.host, error.kind) not in self._auth_logged and self._auth_log_limit.admit():
+        if (peer.host, error.kind) not in self._auth_logged and self._auth_log_limit.allow_log_line():
             self._auth_logged.add((peer.host, error.kind))
             log.warning("event=authentication_failed peer=%s kind=%s why=%s", peer.name, json.dumps(error.kind), json.dumps(error.advice))
 
@@ -477,7 +479,7 @@ class SparkEnv:
         if len(self._logged) >= HOSTS_LOGGED:
             self._logged.clear()
         logged = self._logged.setdefault(peer.host, set())
-        if (event, kind) in logged or len(logged) >= KINDS_LOGGED or not self._log_limit.admit():
+        if (event, kind) in logged or len(logged) >= KINDS_LOGGED or not self._log_limit.allow_log_line():
             return
         logged.add((event, kind))
         log.warning("event=%s peer=%s address=%s kind=%s why=%s", event, peer.name, peer.address, json.dumps(kind), json.dumps(why))
@@ -494,7 +496,7 @@ async def _wait_for_rejected_peer(reader: asyncio.StreamReader) -> None:
             await reader.read(1)
 
 
-async def _read_until(reader: asyncio.StreamReader, deadline: float, peer: Peer) -> bytes:
+async def _read_before_deadline(reader: asyncio.StreamReader, deadline: float, peer: Peer) -> bytes:
     """Read more bytes of a partial or first frame. Raises FrameError at `deadline` (event loop time), and OSError."""
     try:
         async with asyncio.timeout_at(deadline) as limit:

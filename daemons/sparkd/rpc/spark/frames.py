@@ -81,7 +81,7 @@ class AuthError(ConnectionError):
         self.advice = advice
 
     @classmethod
-    def wrong_secret(cls) -> AuthError:
+    def wrong_secret_error(cls) -> AuthError:
         """Return the error for a peer that has a different secret."""
         return cls(
             "the secrets differ", "set spark.authenticate.secret to the cluster's current secret or, with separate users, to your own"
@@ -118,16 +118,16 @@ class Parser:
         self._buffer += data
 
     @property
-    def pending(self) -> int:
-        """The number of buffered bytes that `next` has not returned yet."""
+    def pending_bytes(self) -> int:
+        """The number of buffered bytes that `next_frame` has not returned yet."""
         return len(self._buffer)
 
-    def rest(self) -> bytes:
-        """Return and clear the buffered bytes that `next` has not returned."""
+    def take_remaining_bytes(self) -> bytes:
+        """Return and clear the buffered bytes that `next_frame` has not returned."""
         data, self._buffer = bytes(self._buffer), bytearray()
         return data
 
-    def next(self) -> Frame | None:
+    def next_frame(self) -> Frame | None:
         """Return the next complete frame, or None. Raises FrameError as soon as the header is invalid, without waiting for the body."""
         buffer = self._buffer
         have = len(buffer)
@@ -165,35 +165,35 @@ class Parser:
         return Frame(kind, request_id, body)
 
 
-def request_frame(request_id: int, body: bytes) -> bytes:
+def encode_request_frame(request_id: int, body: bytes) -> bytes:
     """Encode an RpcRequest frame."""
     return _NUMBERED_FRAME.pack(21 + len(body), RPC_REQUEST, request_id, len(body)) + body
 
 
-def response_frame(request_id: int, stream: bytes) -> bytes:
+def encode_response_frame(request_id: int, stream: bytes) -> bytes:
     """Encode an RpcResponse frame."""
     return _NUMBERED_FRAME.pack(21 + len(stream), RPC_RESPONSE, request_id, len(stream)) + stream
 
 
-def failure_frame(request_id: int, text: str) -> bytes:
+def encode_failure_frame(request_id: int, text: str) -> bytes:
     """Encode an RpcFailure frame. The requesting JVM raises a RuntimeException with this text."""
     raw = text.encode("utf-8", "replace")[:FAILURE_LIMIT]
     return _NUMBERED_FRAME.pack(21 + len(raw), RPC_FAILURE, request_id, len(raw)) + raw
 
 
-def one_way_frame(body: bytes) -> bytes:
+def encode_one_way_frame(body: bytes) -> bytes:
     """Encode a OneWayMessage frame."""
     return _PLAIN_FRAME.pack(13 + len(body), ONE_WAY, len(body)) + body
 
 
-def failure_text(frame: Frame) -> str:
+def decode_failure_text(frame: Frame) -> str:
     """Return the error message of an RPC_FAILURE frame."""
     return frame.body[:FAILURE_LIMIT].decode("utf-8", "replace")
 
 
-def request_body(sender: Address | None, receiver: Address | None, endpoint: str, stream: bytes) -> bytes:
+def encode_request_body(sender: Address | None, receiver: Address | None, endpoint: str, stream: bytes) -> bytes:
     """Encode a RequestMessage, which is the body of a request or of a one-way message."""
-    return b"".join((_address(sender), _address(receiver), _utf(endpoint), stream))
+    return b"".join((_encode_address(sender), _encode_address(receiver), _encode_utf(endpoint), stream))
 
 
 def parse_request(body: bytes) -> Request:
@@ -208,7 +208,7 @@ def parse_request(body: bytes) -> Request:
     return Request(sender, receiver, endpoint, body[at:])
 
 
-def handshake_body(tag: int, *fields: bytes) -> bytes:
+def encode_handshake_body(tag: int, *fields: bytes) -> bytes:
     """Encode an authentication message: the tag (SASL or AUTH_ENGINE), followed by each field with an int32 length."""
     return bytes((tag,)) + b"".join(_PLAIN.pack(len(field)) + field for field in fields)
 
@@ -225,16 +225,16 @@ def parse_handshake(body: bytes, tag: int, count: int) -> list[bytes]:
     return fields
 
 
-def is_name(text: str) -> bool:
+def is_valid_name(text: str) -> bool:
     """Return whether a string is safe to log and to use as a host name or an endpoint name."""
     return 0 < len(text) <= HOST_LIMIT and text.isprintable() and " " not in text
 
 
-def _address(address: Address | None) -> bytes:
-    return b"\0" if address is None else b"\1" + _utf(address.host) + _PORT.pack(address.port)
+def _encode_address(address: Address | None) -> bytes:
+    return b"\0" if address is None else b"\1" + _encode_utf(address.host) + _PORT.pack(address.port)
 
 
-def _utf(text: str) -> bytes:
+def _encode_utf(text: str) -> bytes:
     raw = text.encode()
     return _UTF.pack(len(raw)) + raw
 
@@ -267,6 +267,6 @@ def _read_utf(body: bytes, at: int, limit: int, what: str) -> tuple[str, int]:
         text = body[at + 2 : end].decode()
     except UnicodeDecodeError:
         raise FrameError(f"{what} is not valid UTF-8") from None
-    if not is_name(text):
+    if not is_valid_name(text):
         raise FrameError(f"{what} contains spaces or unprintable characters")
     return text, end

@@ -12,7 +12,7 @@ from abc import ABC, abstractmethod
 
 from ...settings import SparkAuth
 from . import auth_engine, frames, sasl
-from .auth_settings import assignments, cipher_properties
+from .auth_settings import cipher_properties, format_properties
 from .ciphers import Cipher
 from .frames import AUTH_ENGINE, SASL, AuthError, Frame, FrameError
 
@@ -39,7 +39,7 @@ class Handshake(ABC):
         self._parser = frames.Parser(limit, limit)
         self._output: list[bytes] = []
 
-    def output(self) -> bytes:
+    def take_outgoing_bytes(self) -> bytes:
         """Return and clear the bytes to send."""
         data, self._output = b"".join(self._output), []
         return data
@@ -63,79 +63,81 @@ class ServerHandshake(Handshake):
         """Process received bytes. Raises AuthError, FrameError."""
         if self._session is None:
             self._parser.feed(data)
-            while self._session is None and not self.done and (frame := self._parser.next()) is not None:
-                self._request(frame)
+            while self._session is None and not self.done and (frame := self._parser.next_frame()) is not None:
+                self._handle_request(frame)
             if self._session is None and not self.done:
                 return
-            data = self._parser.rest()
+            data = self._parser.take_remaining_bytes()
         if self._session is None:
             self.plaintext = data
         else:
-            self._confirm(self._session, data)
+            self._verify_first_encrypted_frame(self._session, data)
 
-    def _request(self, frame: Frame) -> None:
+    def _handle_request(self, frame: Frame) -> None:
         tag = frame.body[0] if frame.type == frames.RPC_REQUEST and frame.body else None
         first_attempt = tag == AUTH_ENGINE and self.rejection is None and self._sasl is None
         try:
             if first_attempt:
-                response = self._challenge(frame.body)
+                response = self._answer_challenge(frame.body)
             elif tag == SASL:
-                response = self._sasl_step(frame.body)
+                response = self._handle_sasl_step(frame.body)
             else:
                 needed = "spark.authenticate=true, spark.authenticate.secret to the cluster's secret"
-                raise self.rejection or AuthError("authentication is required", f"on the client, set {needed}, and {self._settings()}")
+                raise self.rejection or AuthError(
+                    "authentication is required", f"on the client, set {needed}, and {self._format_cipher_settings()}"
+                )
         except AuthError as error:
             if frame.type == frames.RPC_REQUEST:
-                self._output.append(frames.failure_frame(frame.request_id, str(error)))
+                self._output.append(frames.encode_failure_frame(frame.request_id, str(error)))
             if not first_attempt:
                 raise
             # A client with spark.network.crypto.saslFallback tries SASL next, and logs only the result of that attempt.
             self.rejection = error
         else:
-            self._output.append(frames.response_frame(frame.request_id, response))
+            self._output.append(frames.encode_response_frame(frame.request_id, response))
 
-    def _challenge(self, body: bytes) -> bytes:
+    def _answer_challenge(self, body: bytes) -> bytes:
         if self._auth.cipher == "sasl":
-            raise self._mismatch("the client uses encryption, but this cluster does not")
-        response, self._session = auth_engine.respond(self._auth.secret, body)
+            raise self._cipher_mismatch_error("the client uses encryption, but this cluster does not")
+        response, self._session = auth_engine.respond_to_challenge(self._auth.secret, body)
         return response
 
-    def _sasl_step(self, body: bytes) -> bytes:
+    def _handle_sasl_step(self, body: bytes) -> bytes:
         if self._auth.cipher != "sasl" and not self._auth.sasl_fallback:
-            raise self.rejection or self._mismatch("the client does not use encryption")
+            raise self.rejection or self._cipher_mismatch_error("the client does not use encryption")
         _, token = frames.parse_handshake(body, SASL, 2)
         if self._sasl is None:
             self._sasl = sasl.Server(self._auth.secret)
             return self._sasl.challenge
-        confirmation = self._sasl.confirm(token)
+        confirmation = self._sasl.verify_client_answer(token)
         self.done = True
         return confirmation
 
-    def _confirm(self, session: auth_engine.Session, data: bytes) -> None:
+    def _verify_first_encrypted_frame(self, session: auth_engine.Session, data: bytes) -> None:
         """Finish the handshake once the client's first frame header is decrypted, which proves that the client has the key."""
         if self.cipher is None:
             self._head += data
             if len(self._head) < HEAD_BYTES:
                 return
             self._chosen = _detect_cipher(session, self._head[:HEAD_BYTES])
-            self.cipher, data, self._head = session.cipher(*self._chosen), self._head, b""
+            self.cipher, data, self._head = session.create_cipher(*self._chosen), self._head, b""
         self.plaintext += self.cipher.decrypt(data)
         if len(self.plaintext) < HEAD_BYTES:
             return
         name, version = self._chosen
         if (name, version) != (self._auth.cipher, self._auth.version):
-            error = self._mismatch(f"the client uses AES-{name.upper()} with authEngineVersion {version}")
+            error = self._cipher_mismatch_error(f"the client uses AES-{name.upper()} with authEngineVersion {version}")
             if self.plaintext[8] == frames.RPC_REQUEST:
                 request_id = int.from_bytes(self.plaintext[9:17], "big", signed=True)
-                self._output.append(self.cipher.encrypt(frames.failure_frame(request_id, str(error))))
+                self._output.append(self.cipher.encrypt(frames.encode_failure_frame(request_id, str(error))))
             raise error
         self.done = True
 
-    def _mismatch(self, kind: str) -> AuthError:
-        return AuthError(kind, f"on the client, set {self._settings()}")
+    def _cipher_mismatch_error(self, kind: str) -> AuthError:
+        return AuthError(kind, f"on the client, set {self._format_cipher_settings()}")
 
-    def _settings(self) -> str:
-        return assignments(cipher_properties(self._auth))
+    def _format_cipher_settings(self) -> str:
+        return format_properties(cipher_properties(self._auth))
 
 
 class ClientHandshake(Handshake):
@@ -148,61 +150,61 @@ class ClientHandshake(Handshake):
         self._answered = False
         self._engine = None if auth.cipher == "sasl" else auth_engine.Client(auth.secret, app_id)
         if self._engine is None:
-            self._send_token(b"")
+            self._send_sasl_token(b"")
         else:
-            self._send(self._engine.challenge)
+            self._queue_request(self._engine.challenge)
 
     def receive(self, data: bytes) -> None:
         """Process received bytes. Raises AuthError, FrameError."""
         self._parser.feed(data)
-        while not self.done and (frame := self._parser.next()) is not None:
-            self._response(frame)
+        while not self.done and (frame := self._parser.next_frame()) is not None:
+            self._handle_response(frame)
         if self.done:
-            rest = self._parser.rest()
+            rest = self._parser.take_remaining_bytes()
             self.plaintext = rest if self.cipher is None else self.cipher.decrypt(rest)
 
-    def _response(self, frame: Frame) -> None:
+    def _handle_response(self, frame: Frame) -> None:
         if frame.type not in (frames.RPC_RESPONSE, frames.RPC_FAILURE) or frame.request_id != self._request_id:
             raise FrameError("the peer sent an unexpected frame during authentication")
         if frame.type == frames.RPC_FAILURE:
-            first_line = "".join(filter(str.isprintable, frames.failure_text(frame).partition("\n")[0][:250]))
+            first_line = "".join(filter(str.isprintable, frames.decode_failure_text(frame).partition("\n")[0][:250]))
             advice = f"check that both sides have the same spark.authenticate and spark.network.crypto settings (response: {first_line})"
             self.rejection = AuthError("the peer rejected the authentication", advice)
             if self._engine is None or not self._auth.sasl_fallback:
                 raise self.rejection
             self._engine = None
-            self._send_token(b"")
+            self._send_sasl_token(b"")
         elif self._engine is not None:
-            self.cipher = self._engine.finish(frame.body).cipher(self._auth.cipher, self._auth.version)
+            self.cipher = self._engine.finish_key_exchange(frame.body).create_cipher(self._auth.cipher, self._auth.version)
             self.done = True
         elif not self._answered:
-            self._send_token(self._sasl.answer(frame.body))
+            self._send_sasl_token(self._sasl.answer_challenge(frame.body))
             self._answered = True
         else:
-            self._sasl.finish(frame.body)
+            self._sasl.verify_server_confirmation(frame.body)
             self.done = True
 
-    def _send_token(self, token: bytes) -> None:
-        self._send(frames.handshake_body(SASL, self._app_id.encode(), token))
+    def _send_sasl_token(self, token: bytes) -> None:
+        self._queue_request(frames.encode_handshake_body(SASL, self._app_id.encode(), token))
 
-    def _send(self, body: bytes) -> None:
+    def _queue_request(self, body: bytes) -> None:
         self._request_id += 1
-        self._output.append(frames.request_frame(self._request_id, body))
+        self._output.append(frames.encode_request_frame(self._request_id, body))
 
 
 def _detect_cipher(session: auth_engine.Session, head: bytes) -> tuple[str, int]:
     """Return the cipher and engine version that produced a client's first encrypted bytes. Raises FrameError."""
     for version in (2, 1):
         try:
-            session.cipher("gcm", version).decrypt(head)  # This validates the record header, whose size depends on the version.
+            session.create_cipher("gcm", version).decrypt(head)  # This validates the record header, whose size depends on the version.
         except FrameError:
             continue
         return "gcm", version
     for version in (2, 1):
         parser = frames.Parser()
-        parser.feed(session.cipher("ctr", version).decrypt(head))
+        parser.feed(session.create_cipher("ctr", version).decrypt(head))
         try:
-            parser.next()
+            parser.next_frame()
         except FrameError:
             continue
         return "ctr", version
@@ -213,7 +215,7 @@ async def read_first_frame(reader: asyncio.StreamReader, first: bytes) -> tuple[
     """Return a client's first frame and all bytes that were read, including `first`. Raises FrameError, OSError."""
     parser = frames.Parser(CLIENT_FRAME_LIMIT, CLIENT_FRAME_LIMIT)
     parser.feed(first)
-    while (frame := parser.next()) is None:
+    while (frame := parser.next_frame()) is None:
         if not (data := await reader.read(READ_BYTES)):
             raise ConnectionResetError("the peer closed the connection during authentication")
         parser.feed(data)
@@ -231,7 +233,7 @@ async def authenticate(handshake: Handshake, reader: asyncio.StreamReader, write
         try:
             handshake.receive(data)
         finally:
-            if output := handshake.output():
+            if output := handshake.take_outgoing_bytes():
                 writer.write(output)
         if handshake.done:
             return

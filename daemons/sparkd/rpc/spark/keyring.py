@@ -32,32 +32,32 @@ class Keyring:
         self._waiting: Counter[tuple[asyncio.Lock, str]] = Counter()
         self._host_locks: WeakValueDictionary[tuple[asyncio.Lock, str], asyncio.Lock] = WeakValueDictionary()
 
-    async def identify(self, host: str, challenge: bytes) -> User | None:
+    async def identify_user(self, host: str, challenge: bytes) -> User | None:
         """Return the user whose secret sealed a challenge, or None. Raises FrameError, or AuthError if too many connections wait."""
-        async with self._turn(self._first_batch, host, FIRST_PER_HOST):
+        async with self._acquire_lock_fairly(self._first_batch, host, FIRST_PER_HOST):
             await asyncio.sleep(0)  # Without a pause while the lock is held, all new connections would run in the same iteration.
-            likely = self._candidates(host)
-            found, more = _match(likely[:BATCH], challenge), len(likely) > BATCH
+            likely = self._candidate_users(host)
+            found, more = _find_user_by_challenge(likely[:BATCH], challenge), len(likely) > BATCH
             del likely  # Each waiting connection would otherwise hold a list of all users.
         if found is None and more:
-            found = await self._scan(host, challenge)
+            found = await self._try_all_secrets(host, challenge)
         if found is not None:
             if len(self._recent) >= HOSTS:
                 self._recent.clear()
             self._recent[host] = list(dict.fromkeys((found.name, *self._recent.get(host, ()))))[:RECENT]
         return found
 
-    async def _scan(self, host: str, challenge: bytes) -> User | None:
-        async with self._turn(self._full_scan, host, WAITING_PER_HOST):
-            users = self._candidates(host)  # The order may have changed, so the scan includes the first batch.
+    async def _try_all_secrets(self, host: str, challenge: bytes) -> User | None:
+        async with self._acquire_lock_fairly(self._full_scan, host, WAITING_PER_HOST):
+            users = self._candidate_users(host)  # The order may have changed, so the scan includes the first batch.
             for start in range(0, len(users), BATCH):
                 await asyncio.sleep(0)
-                if found := _match(users[start : start + BATCH], challenge):
+                if found := _find_user_by_challenge(users[start : start + BATCH], challenge):
                     return found
             return None
 
     @contextlib.asynccontextmanager
-    async def _turn(self, lock: asyncio.Lock, host: str, limit: int) -> AsyncIterator[None]:
+    async def _acquire_lock_fairly(self, lock: asyncio.Lock, host: str, limit: int) -> AsyncIterator[None]:
         """Hold a lock. Only one connection of each host waits for it, so that one host's connections cannot delay the other hosts."""
         key = lock, host
         if self._waiting[key] >= limit:
@@ -69,12 +69,12 @@ class Keyring:
         finally:
             self._waiting -= Counter([key])
 
-    def _candidates(self, host: str) -> list[User]:
+    def _candidate_users(self, host: str) -> list[User]:
         """Return the users who have a secret, the likeliest first."""
         users = self._users()
         names = dict.fromkeys(itertools.chain(self._recent.get(host, ()), self._active(), users))
         return [user for user in map(users.get, names) if user is not None and user.secret]
 
 
-def _match(users: Iterable[User], challenge: bytes) -> User | None:
-    return next((user for user in users if auth_engine.is_sealed_with(user.secret, challenge)), None)
+def _find_user_by_challenge(users: Iterable[User], challenge: bytes) -> User | None:
+    return next((user for user in users if auth_engine.is_encrypted_with_secret(user.secret, challenge)), None)

@@ -43,16 +43,16 @@ class DecodeState:
         #: The Spark versions that match all classes read so far, or None until the first Spark class is read.
         self.fits: tuple[SparkVersion, ...] | None = None
 
-    def lines(self) -> tuple[SparkVersion, ...]:
+    def matching_spark_versions(self) -> tuple[SparkVersion, ...]:
         """Return the Spark versions that match the stream so far."""
-        return self._all.all() if self.fits is None else self.fits
+        return self._all.all_versions() if self.fits is None else self.fits
 
-    def narrow(self, desc: ClassDesc) -> None:
+    def narrow_spark_versions(self, desc: ClassDesc) -> None:
         """Keep only the Spark versions that have this class with this serialVersionUID. Raises MessageError if none is left."""
         if (desc.name, desc.suid) in self._seen:
             return
         self._seen.add((desc.name, desc.suid))
-        having = self._all.of(desc.name, desc.suid)
+        having = self._all.versions_with_suid(desc.name, desc.suid)
         if not having:
             raise MessageError(f"unknown Spark version: {printable_name(desc.name)} has serialVersionUID {desc.suid}")
         if self.fits is not None:
@@ -61,14 +61,14 @@ class DecodeState:
                 raise MessageError(f"{printable_name(desc.name)} is from a different Spark version than the rest of the stream")
         self.fits = having
 
-    def instance(self, node: Node, name: str) -> JavaObject:
+    def require_instance_of(self, node: Node, name: str) -> JavaObject:
         """Check that a node is an instance of the named Spark class or of a subclass, and return it. Raises MessageError."""
         desc = node.desc if isinstance(node, JavaObject) else None
         while desc is not None and desc.name != name:
             desc = desc.superclass
         if desc is None:
-            raise MessageError(f"expected {name}, got {scala.kind(node)}")
-        self.narrow(desc)
+            raise MessageError(f"expected {name}, got {scala.describe_node_type(node)}")
+        self.narrow_spark_versions(desc)
         return node  # type: ignore[no-any-return]
 
 
@@ -83,84 +83,84 @@ class Kind:
 # --- plain values
 
 
-def _same(_builder: Builder, value: Any) -> Node:
+def _write_unchanged(_builder: Builder, value: Any) -> Node:
     return value
 
 
-def _boxed(builder: Builder, value: int) -> Node:
-    return builder.integer(value)
+def _write_boxed_integer(builder: Builder, value: int) -> Node:
+    return builder.java_integer(value)
 
 
-NAME = Kind(lambda reading, node: scala.text(node, NAME_LIMIT, reading.budget), _same)
-TEXT = Kind(lambda reading, node: scala.text(node, budget=reading.budget), _same)
-INT = Kind(lambda _, node: scala.number(node), _same)
-BOOL = Kind(lambda _, node: scala.boolean(node), _same)
-BOXED_INT = Kind(lambda _, node: scala.number(node), _boxed)
-ERROR = Kind(lambda _, node: scala.exception(node), lambda builder, value: builder.exception(value))
+NAME = Kind(lambda reading, node: scala.read_string(node, NAME_LIMIT, reading.budget), _write_unchanged)
+TEXT = Kind(lambda reading, node: scala.read_string(node, budget=reading.budget), _write_unchanged)
+INT = Kind(lambda _, node: scala.read_integer(node), _write_unchanged)
+BOOL = Kind(lambda _, node: scala.read_boolean(node), _write_unchanged)
+BOXED_INT = Kind(lambda _, node: scala.read_integer(node), _write_boxed_integer)
+ERROR = Kind(lambda _, node: scala.read_exception_message(node), lambda builder, value: builder.java_exception(value))
 
 
-def option(kind: Kind) -> Kind:
+def option_converter(kind: Kind) -> Kind:
     """Return the converter for a Scala Option whose value is converted by `kind`."""
 
-    def read(reading: DecodeState, node: Node) -> Any:
-        inner = scala.option(node)
+    def read_option(reading: DecodeState, node: Node) -> Any:
+        inner = scala.read_option(node)
         return None if inner is None else kind.read(reading, inner)
 
-    def write(builder: Builder, value: Any) -> Node:
-        return builder.option(None, False) if value is None else builder.option(kind.write(builder, value), True)
+    def write_option(builder: Builder, value: Any) -> Node:
+        return builder.scala_option(None, False) if value is None else builder.scala_option(kind.write(builder, value), True)
 
-    return Kind(read, write)
+    return Kind(read_option, write_option)
 
 
-def sequence(kind: Kind) -> Kind:
+def sequence_converter(kind: Kind) -> Kind:
     """Return the converter between a Scala Seq, List or array and a Python tuple. `kind` converts the elements."""
 
-    def read(reading: DecodeState, node: Node) -> Any:
-        return tuple([kind.read(reading, one) for one in scala.sequence(node, reading.budget)])
+    def read_sequence(reading: DecodeState, node: Node) -> Any:
+        return tuple([kind.read(reading, one) for one in scala.read_sequence(node, reading.budget)])
 
-    def write(builder: Builder, value: Sequence[Any]) -> Node:
-        return builder.sequence([kind.write(builder, one) for one in value])
+    def write_sequence(builder: Builder, value: Sequence[Any]) -> Node:
+        return builder.scala_list([kind.write(builder, one) for one in value])
 
-    return Kind(read, write)
+    return Kind(read_sequence, write_sequence)
 
 
-def mapping(key: Kind, kind: Kind) -> Kind:
+def map_converter(key: Kind, kind: Kind) -> Kind:
     """Return the converter between a Scala Map and a Python dict. `key` converts the keys and `kind` the values."""
 
-    def read(reading: DecodeState, node: Node) -> Any:
-        return {key.read(reading, one): kind.read(reading, other) for one, other in scala.pairs(node, reading.budget)}
+    def read_map(reading: DecodeState, node: Node) -> Any:
+        return {key.read(reading, one): kind.read(reading, other) for one, other in scala.read_map_entries(node, reading.budget)}
 
-    def write(builder: Builder, value: Mapping[Any, Any]) -> Node:
-        return builder.mapping([(key.write(builder, one), kind.write(builder, other)) for one, other in value.items()])
+    def write_map(builder: Builder, value: Mapping[Any, Any]) -> Node:
+        return builder.scala_map([(key.write(builder, one), kind.write(builder, other)) for one, other in value.items()])
 
-    return Kind(read, write)
+    return Kind(read_map, write_map)
 
 
-def enumeration(module: str, names: tuple[str, ...]) -> Kind:
+def enum_converter(module: str, names: tuple[str, ...]) -> Kind:
     """Return the converter between a Scala Enumeration value and its name."""
     numbers = {name: number for number, name in enumerate(names)}
 
-    def read(_reading: DecodeState, node: Node) -> str:
-        number = scala.enumeration(node, module)
+    def read_enum(_reading: DecodeState, node: Node) -> str:
+        number = scala.read_enum_id(node, module)
         if not 0 <= number < len(names):
             raise MessageError(f"{module} has no value {number}")
         return names[number]
 
-    def write(builder: Builder, value: str) -> Node:
+    def write_enum(builder: Builder, value: str) -> Node:
         if value not in numbers:
             raise MessageError(f"{module} has no value with the given name")
-        return builder.enumeration(module, numbers[value])
+        return builder.scala_enum_value(module, numbers[value])
 
-    return Kind(read, write)
+    return Kind(read_enum, write_enum)
 
 
-EXECUTOR_STATE = enumeration(SPARK + "deploy.ExecutorState$", EXECUTOR_STATES)
-DRIVER_STATE = enumeration(SPARK + "deploy.master.DriverState$", DRIVER_STATES)
+EXECUTOR_STATE = enum_converter(SPARK + "deploy.ExecutorState$", EXECUTOR_STATES)
+DRIVER_STATE = enum_converter(SPARK + "deploy.master.DriverState$", DRIVER_STATES)
 
 # --- classes that have the same fields in Python and Java
 
 
-def camel(name: str) -> str:
+def to_camel_case(name: str) -> str:
     """Convert a Python field name to its Java form, such as worker_web_ui_url to workerWebUiUrl."""
     first, *rest = name.split("_")
     return first + "".join(word.capitalize() for word in rest)
@@ -174,31 +174,31 @@ class Shape:
     def __init__(self, python: type, java: str, **kinds: Kind) -> None:
         """Create the converter. `kinds` gives the converter for each field of the Python class."""
         self.python, self.java = python, java
-        self._fields = tuple((name, camel(name), kind) for name, kind in kinds.items())
+        self._fields = tuple((name, to_camel_case(name), kind) for name, kind in kinds.items())
 
-    def read(self, reading: DecodeState, node: Node) -> Any:
+    def read_object(self, reading: DecodeState, node: Node) -> Any:
         """Convert a Java object to the Python class. Raises MessageError with the name of the invalid field."""
         known = reading.done.get((self, id(node)))
         if known is not None:
             return known
-        found = reading.instance(node, self.java)
-        reading.budget.spend(len(self._fields))
+        found = reading.require_instance_of(node, self.java)
+        reading.budget.spend_element_budget(len(self._fields))
         values = {}
         for name, java, kind in self._fields:
             try:
-                values[name] = kind.read(reading, found.get(java))
+                values[name] = kind.read(reading, found.get_field(java))
             except MessageError as error:
                 raise MessageError(f"{self.java.rpartition('.')[2]}.{java}: {error}") from None
         made = reading.done[self, id(node)] = self.python(**values)
         return made
 
-    def write(self, builder: Builder, value: Any) -> JavaObject:
+    def write_object(self, builder: Builder, value: Any) -> JavaObject:
         """Convert a Python value to a Java object."""
-        return builder.new(self.java, {java: kind.write(builder, getattr(value, name)) for name, java, kind in self._fields})
+        return builder.new_java_object(self.java, {java: kind.write(builder, getattr(value, name)) for name, java, kind in self._fields})
 
-    def kind(self) -> Kind:
+    def field_converter(self) -> Kind:
         """Return the converter for a field that holds an instance of this class."""
-        return Kind(self.read, self.write)
+        return Kind(self.read_object, self.write_object)
 
 
 # --- addresses and refs
@@ -207,42 +207,48 @@ ADDRESS_CLASS = SPARK + "rpc.RpcAddress"
 
 
 def _read_address(reading: DecodeState, node: Node) -> Address:
-    found = reading.instance(node, ADDRESS_CLASS)
-    port = scala.number(found.get("port"))
+    found = reading.require_instance_of(node, ADDRESS_CLASS)
+    port = scala.read_integer(found.get_field("port"))
     if not 0 <= port < 1 << 16:
         raise MessageError("expected a port between 0 and 65535")
-    return Address(scala.text(found.get("host"), NAME_LIMIT, reading.budget), port)
+    return Address(scala.read_string(found.get_field("host"), NAME_LIMIT, reading.budget), port)
 
 
 def _write_address(builder: Builder, value: Address) -> Node:
-    return builder.new(ADDRESS_CLASS, {"host": value.host, "port": value.port})
+    return builder.new_java_object(ADDRESS_CLASS, {"host": value.host, "port": value.port})
 
 
 ADDRESS = Kind(_read_address, _write_address)
 
 
-def _read_ref(reading: DecodeState, node: Node) -> Ref:
-    found = reading.instance(node, SPARK + "rpc.netty.NettyRpcEndpointRef")
-    reading.instance(node, SPARK + "rpc.RpcEndpointRef")
-    endpoint = reading.instance(found.get("endpointAddress"), SPARK + "rpc.RpcEndpointAddress")
-    address = endpoint.get("rpcAddress")
-    return Ref(scala.text(endpoint.get("name"), NAME_LIMIT, reading.budget), None if address is None else _read_address(reading, address))
-
-
-def _write_ref(builder: Builder, value: Ref) -> Node:
-    address = None if value.address is None else _write_address(builder, value.address)
-    text = f"spark-client://{value.name}" if value.address is None else f"spark://{value.name}@{value.address}"
-    endpoint = builder.new(SPARK + "rpc.RpcEndpointAddress", {"rpcAddress": address, "name": value.name, "toString": text})
-    return builder.new(
-        SPARK + "rpc.netty.NettyRpcEndpointRef", {"endpointAddress": endpoint, "defaultAskTimeout": builder.constant("ask", _ask_timeout)}
+def _read_endpoint_ref(reading: DecodeState, node: Node) -> Ref:
+    found = reading.require_instance_of(node, SPARK + "rpc.netty.NettyRpcEndpointRef")
+    reading.require_instance_of(node, SPARK + "rpc.RpcEndpointRef")
+    endpoint = reading.require_instance_of(found.get_field("endpointAddress"), SPARK + "rpc.RpcEndpointAddress")
+    address = endpoint.get_field("rpcAddress")
+    return Ref(
+        scala.read_string(endpoint.get_field("name"), NAME_LIMIT, reading.budget),
+        None if address is None else _read_address(reading, address),
     )
 
 
-def _ask_timeout(builder: Builder) -> JavaObject:
-    return builder.new(SPARK + "rpc.RpcTimeout", {"duration": builder.seconds(ASK_TIMEOUT_S), "timeoutProp": "spark.rpc.askTimeout"})
+def _write_endpoint_ref(builder: Builder, value: Ref) -> Node:
+    address = None if value.address is None else _write_address(builder, value.address)
+    text = f"spark-client://{value.name}" if value.address is None else f"spark://{value.name}@{value.address}"
+    endpoint = builder.new_java_object(SPARK + "rpc.RpcEndpointAddress", {"rpcAddress": address, "name": value.name, "toString": text})
+    return builder.new_java_object(
+        SPARK + "rpc.netty.NettyRpcEndpointRef",
+        {"endpointAddress": endpoint, "defaultAskTimeout": builder.cached_object("ask", _build_ask_timeout)},
+    )
 
 
-REF = Kind(_read_ref, _write_ref)
+def _build_ask_timeout(builder: Builder) -> JavaObject:
+    return builder.new_java_object(
+        SPARK + "rpc.RpcTimeout", {"duration": builder.scala_duration(ASK_TIMEOUT_S), "timeoutProp": "spark.rpc.askTimeout"}
+    )
+
+
+REF = Kind(_read_endpoint_ref, _write_endpoint_ref)
 
 # --- resources
 
@@ -255,30 +261,37 @@ TASK_REQUEST_CLASS = SPARK + "resource.TaskResourceRequest"
 
 def _read_resources(reading: DecodeState, node: Node) -> dict[str, tuple[str, ...]]:
     found = {}
-    for key, value in scala.pairs(node, reading.budget):
-        addresses = scala.sequence(reading.instance(value, INFORMATION_CLASS).get("addresses"), reading.budget)
-        found[scala.text(key, NAME_LIMIT, reading.budget)] = tuple([scala.text(one, NAME_LIMIT, reading.budget) for one in addresses])
+    for key, value in scala.read_map_entries(node, reading.budget):
+        addresses = scala.read_sequence(reading.require_instance_of(value, INFORMATION_CLASS).get_field("addresses"), reading.budget)
+        found[scala.read_string(key, NAME_LIMIT, reading.budget)] = tuple(
+            [scala.read_string(one, NAME_LIMIT, reading.budget) for one in addresses]
+        )
     return found
 
 
 def _write_resources(builder: Builder, value: Mapping[str, tuple[str, ...]]) -> Node:
-    def information(name: str, addresses: tuple[str, ...]) -> Node:
-        return builder.new(INFORMATION_CLASS, {"name": name, "addresses": builder.strings(addresses)})
+    def build_resource_information(name: str, addresses: tuple[str, ...]) -> Node:
+        return builder.new_java_object(INFORMATION_CLASS, {"name": name, "addresses": builder.java_string_array(addresses)})
 
-    return builder.mapping([(name, information(name, addresses)) for name, addresses in value.items()])
+    return builder.scala_map([(name, build_resource_information(name, addresses)) for name, addresses in value.items()])
 
 
-def _read_requirements(reading: DecodeState, node: Node) -> dict[str, int]:
+def _read_resource_requirements(reading: DecodeState, node: Node) -> dict[str, int]:
     found = {}
-    for one in scala.sequence(node, reading.budget):
-        requirement = reading.instance(one, REQUIREMENT_CLASS)
-        found[scala.text(requirement.get("resourceName"), NAME_LIMIT, reading.budget)] = scala.number(requirement.get("amount"))
+    for one in scala.read_sequence(node, reading.budget):
+        requirement = reading.require_instance_of(one, REQUIREMENT_CLASS)
+        found[scala.read_string(requirement.get_field("resourceName"), NAME_LIMIT, reading.budget)] = scala.read_integer(
+            requirement.get_field("amount")
+        )
     return found
 
 
-def _write_requirements(builder: Builder, value: Mapping[str, int]) -> Node:
-    return builder.sequence(
-        [builder.new(REQUIREMENT_CLASS, {"resourceName": name, "amount": amount, "numParts": 1}) for name, amount in value.items()]
+def _write_resource_requirements(builder: Builder, value: Mapping[str, int]) -> Node:
+    return builder.scala_list(
+        [
+            builder.new_java_object(REQUIREMENT_CLASS, {"resourceName": name, "amount": amount, "numParts": 1})
+            for name, amount in value.items()
+        ]
     )
 
 
@@ -286,69 +299,71 @@ def _write_requirements(builder: Builder, value: Mapping[str, int]) -> Node:
 _PROFILE_COST = 20
 
 
-def _read_profile(reading: DecodeState, node: Node) -> Profile:
-    found = reading.instance(node, PROFILE_CLASS)
-    reading.budget.spend(_PROFILE_COST)
+def _read_resource_profile(reading: DecodeState, node: Node) -> Profile:
+    found = reading.require_instance_of(node, PROFILE_CLASS)
+    reading.budget.spend_element_budget(_PROFILE_COST)
     amounts = {}
-    for key, value in scala.pairs(found.get("executorResources"), reading.budget):
-        amount = scala.number(reading.instance(value, REQUEST_CLASS).get("amount"), 64)
-        amounts[scala.text(key, NAME_LIMIT, reading.budget)] = amount
+    for key, value in scala.read_map_entries(found.get_field("executorResources"), reading.budget):
+        amount = scala.read_integer(reading.require_instance_of(value, REQUEST_CLASS).get_field("amount"), 64)
+        amounts[scala.read_string(key, NAME_LIMIT, reading.budget)] = amount
     for amount in amounts.values():
         if not 0 <= amount < 1 << 31:  # Spark truncates amounts to 32 bits.
             raise MessageError("a resource amount is out of range")
     custom = {name: amount for name, amount in amounts.items() if name not in BUILT_IN}
     other = {name: amount for name, amount in amounts.items() if amount and name in BUILT_IN - {CORES, MEMORY}}
-    tasks = _read_task_amounts(reading, found.get("taskResources"))
-    return Profile(scala.number(found.get("_id")), amounts.get(CORES), amounts.get(MEMORY), custom, other, tasks)
+    tasks = _read_task_resource_amounts(reading, found.get_field("taskResources"))
+    return Profile(scala.read_integer(found.get_field("_id")), amounts.get(CORES), amounts.get(MEMORY), custom, other, tasks)
 
 
-def _read_task_amounts(reading: DecodeState, node: Node) -> dict[str, float]:
+def _read_task_resource_amounts(reading: DecodeState, node: Node) -> dict[str, float]:
     amounts = {}
-    for key, value in scala.pairs(node, reading.budget):
-        amount = reading.instance(value, TASK_REQUEST_CLASS).get("amount")
+    for key, value in scala.read_map_entries(node, reading.budget):
+        amount = reading.require_instance_of(value, TASK_REQUEST_CLASS).get_field("amount")
         if not isinstance(amount, float):
             raise MessageError("a task's resource amount is not a number")
-        amounts[scala.text(key, NAME_LIMIT, reading.budget)] = amount
+        amounts[scala.read_string(key, NAME_LIMIT, reading.budget)] = amount
     return amounts
 
 
-def _write_profile(builder: Builder, value: Profile) -> Node:
+def _write_resource_profile(builder: Builder, value: Profile) -> Node:
     amounts = {**({} if value.cores is None else {CORES: value.cores}), **({} if value.memory is None else {MEMORY: value.memory})}
     requests = [
-        (name, builder.new(REQUEST_CLASS, {"resourceName": name, "amount": amount, "discoveryScript": "", "vendor": ""}))
+        (name, builder.new_java_object(REQUEST_CLASS, {"resourceName": name, "amount": amount, "discoveryScript": "", "vendor": ""}))
         for name, amount in {**amounts, **value.resources}.items()
     ]
-    none = builder.option(None, False)
-    values = {"_id": value.id, "executorResources": builder.mapping(requests), "taskResources": builder.mapping([])}
-    return builder.new(PROFILE_CLASS, values | dict.fromkeys(_NOT_COMPUTED, none))
+    none = builder.scala_option(None, False)
+    values = {"_id": value.id, "executorResources": builder.scala_map(requests), "taskResources": builder.scala_map([])}
+    return builder.new_java_object(PROFILE_CLASS, values | dict.fromkeys(_NOT_COMPUTED, none))
 
 
 _NOT_COMPUTED = ("_executorResourceSlotsPerAddr", "_limitingResource", "_maxTasksPerExecutor")
 
 RESOURCES = Kind(_read_resources, _write_resources)
-REQUIREMENTS = Kind(_read_requirements, _write_requirements)
-PROFILE = Kind(_read_profile, _write_profile)
+REQUIREMENTS = Kind(_read_resource_requirements, _write_resource_requirements)
+PROFILE = Kind(_read_resource_profile, _write_resource_profile)
 
 
-def _read_totals(reading: DecodeState, node: Node) -> tuple[tuple[Profile, int], ...]:
-    return tuple([(_read_profile(reading, one), scala.number(other)) for one, other in scala.pairs(node, reading.budget)])
+def _read_executor_totals(reading: DecodeState, node: Node) -> tuple[tuple[Profile, int], ...]:
+    return tuple(
+        [(_read_resource_profile(reading, one), scala.read_integer(other)) for one, other in scala.read_map_entries(node, reading.budget)]
+    )
 
 
-def _write_totals(builder: Builder, value: Sequence[tuple[Profile, int]]) -> Node:
-    return builder.mapping([(_write_profile(builder, profile), builder.integer(total)) for profile, total in value])
+def _write_executor_totals(builder: Builder, value: Sequence[tuple[Profile, int]]) -> Node:
+    return builder.scala_map([(_write_resource_profile(builder, profile), builder.java_integer(total)) for profile, total in value])
 
 
-TOTALS = Kind(_read_totals, _write_totals)
+TOTALS = Kind(_read_executor_totals, _write_executor_totals)
 
 # --- descriptions
 
-STRINGS = sequence(TEXT)
+STRINGS = sequence_converter(TEXT)
 COMMAND = Shape(
     Command,
     SPARK + "deploy.Command",
     main_class=NAME,
     arguments=STRINGS,
-    environment=mapping(TEXT, TEXT),
+    environment=map_converter(TEXT, TEXT),
     class_path_entries=STRINGS,
     library_path_entries=STRINGS,
     java_opts=STRINGS,
@@ -366,24 +381,24 @@ EXECUTOR = Shape(
 
 
 def _read_uri(reading: DecodeState, node: Node) -> str:
-    if not scala.instance(node, "java.net.URI"):
-        raise MessageError(f"expected a URI, got {scala.kind(node)}")
-    return scala.text(node.get("string"), NAME_LIMIT, reading.budget)
+    if not scala.is_instance_of(node, "java.net.URI"):
+        raise MessageError(f"expected a URI, got {scala.describe_node_type(node)}")
+    return scala.read_string(node.get_field("string"), NAME_LIMIT, reading.budget)
 
 
-URI = Kind(_read_uri, lambda builder, value: builder.new("java.net.URI", {"string": value}))
+URI = Kind(_read_uri, lambda builder, value: builder.new_java_object("java.net.URI", {"string": value}))
 _APPLICATION = Shape(
     AppDescription,
     SPARK + "deploy.ApplicationDescription",
     name=TEXT,
-    max_cores=option(BOXED_INT),
-    command=COMMAND.kind(),
+    max_cores=option_converter(BOXED_INT),
+    command=COMMAND.field_converter(),
     app_ui_url=NAME,
     default_profile=PROFILE,
-    initial_executor_limit=option(BOXED_INT),
+    initial_executor_limit=option_converter(BOXED_INT),
     user=NAME,
-    event_log_dir=option(URI),
-    event_log_codec=option(NAME),
+    event_log_dir=option_converter(URI),
+    event_log_codec=option_converter(NAME),
 )
 _DRIVER = Shape(
     DriverDesc,
@@ -392,7 +407,7 @@ _DRIVER = Shape(
     mem=INT,
     cores=INT,
     supervise=BOOL,
-    command=COMMAND.kind(),
+    command=COMMAND.field_converter(),
     resource_reqs=REQUIREMENTS,
 )
 
@@ -400,19 +415,19 @@ _DRIVER = Shape(
 _GRAFTED = 64  # Maximum number of validated graphs that are cached per Spark version.
 
 
-def graft(builder: Builder, node: Node, java: str) -> JavaObject:
+def validate_graph_for_forwarding(builder: Builder, node: Node, java: str) -> JavaObject:
     """Check that a received Java object graph can be forwarded to a process of the builder's Spark version, and return the graph.
 
     Raises MessageError if any class in the graph has a different serialVersionUID in that version. Checking only the outer class would not
     be enough. For example, Spark 4.0 and 4.3 have the same ApplicationDescription, but the nested ResourceProfile differs.
     """
-    if not isinstance(node, JavaObject) or node.name != java:
-        raise MessageError(f"expected {java}, got {scala.kind(node)}")
+    if not isinstance(node, JavaObject) or node.class_name != java:
+        raise MessageError(f"expected {java}, got {scala.describe_node_type(node)}")
     # Skip a graph that was already verified. This is common, because each executor launch of an application sends the same description.
     if builder.grafted.get(id(node)) is node:
         return node
-    for desc in _classes(node):
-        if not builder.can_read(desc):
+    for desc in _walk_class_descriptors(node):
+        if not builder.is_class_compatible(desc):
             raise MessageError(f"cannot send {printable_name(desc.name)} from a different Spark version to Spark {builder.line.name}")
     if len(builder.grafted) >= _GRAFTED:
         del builder.grafted[next(iter(builder.grafted))]
@@ -420,7 +435,7 @@ def graft(builder: Builder, node: Node, java: str) -> JavaObject:
     return node
 
 
-def _classes(root: JavaObject) -> Iterator[ClassDesc]:
+def _walk_class_descriptors(root: JavaObject) -> Iterator[ClassDesc]:
     """Yield the class descriptor of every node in a graph, but not those of superclasses. A class may be yielded more than once."""
     seen = {id(root)}
     waiting: list[Node] = [root]
@@ -439,28 +454,30 @@ def _classes(root: JavaObject) -> Iterator[ClassDesc]:
                 waiting.append(one)
 
 
-def _with_opaque(shape: Shape) -> Kind:
+def _graph_preserving_converter(shape: Shape) -> Kind:
     """Return a converter that keeps the original Java object graph in the decoded value's `opaque` field.
 
     When such a value is encoded, the original graph is sent unchanged, so fields that sparkd does not decode are preserved.
     """
 
-    def read(reading: DecodeState, node: Node) -> Any:
-        return dataclasses.replace(shape.read(reading, node), opaque=node)
+    def read_and_keep_graph(reading: DecodeState, node: Node) -> Any:
+        return dataclasses.replace(shape.read_object(reading, node), opaque=node)
 
-    def write(builder: Builder, value: AppDescription | DriverDesc) -> Node:
-        return shape.write(builder, value) if value.opaque is None else graft(builder, value.opaque, shape.java)
+    def write_or_forward_graph(builder: Builder, value: AppDescription | DriverDesc) -> Node:
+        return (
+            shape.write_object(builder, value) if value.opaque is None else validate_graph_for_forwarding(builder, value.opaque, shape.java)
+        )
 
-    return Kind(read, write)
+    return Kind(read_and_keep_graph, write_or_forward_graph)
 
 
-APPLICATION = _with_opaque(_APPLICATION)
-DRIVER = _with_opaque(_DRIVER)
+APPLICATION = _graph_preserving_converter(_APPLICATION)
+DRIVER = _graph_preserving_converter(_DRIVER)
 
 
 def _read_application_graph(reading: DecodeState, node: Node) -> JavaObject:
-    return reading.instance(node, _APPLICATION.java)
+    return reading.require_instance_of(node, _APPLICATION.java)
 
 
 #: The converter for LaunchExecutor.app_desc. It leaves the application description as a Java object graph, which codec.description decodes.
-APPLICATION_GRAPH = Kind(_read_application_graph, lambda builder, value: graft(builder, value, _APPLICATION.java))
+APPLICATION_GRAPH = Kind(_read_application_graph, lambda builder, value: validate_graph_for_forwarding(builder, value, _APPLICATION.java))

@@ -89,14 +89,14 @@ class Peer:
         return f"Peer({self.name}, {self.address}, {self.line.name if self.line else '?'})"
 
     @property
-    def fits(self) -> tuple[SparkVersion, ...]:
+    def matching_spark_versions(self) -> tuple[SparkVersion, ...]:
         """The Spark versions that match the peer's messages so far, newest last.
 
         There are often several, because most messages are identical in all Spark 4 versions (docs/compatibility.md).
         """
         return self._fits or (() if self.line is None else (self.line,))
 
-    def settle(self, line: SparkVersion) -> None:
+    def set_spark_version(self, line: SparkVersion) -> None:
         """Set the peer's Spark version to `line`, and discard the other candidates in `fits`.
 
         On an incoming connection, the version changes again if the peer later sends a message that does not match `line`.
@@ -104,7 +104,7 @@ class Peer:
         self._fits, self.line = (line,), line
 
     @property
-    def closing(self) -> bool:
+    def is_closing(self) -> bool:
         """Whether the connection is closed, or about to be."""
         return self._transport.is_closing()
 
@@ -120,14 +120,14 @@ class Peer:
 
     def send(self, endpoint: str, message: Message) -> bool:
         """Queue a one-way message. Return False if the connection is closed or its send buffer is full. Raises ValueError from encode."""
-        return not self.closing and self.write(frames.one_way_frame(self._body(endpoint, message)))
+        return not self.is_closing and self.write_frame(frames.encode_one_way_frame(self._encode_request_body(endpoint, message)))
 
-    async def ask(self, endpoint: str, message: Message | CheckLine, timeout_s: float = 10.0) -> object:
+    async def send_request(self, endpoint: str, message: Message | CheckLine, timeout_s: float = 10.0) -> object:
         """Send a request and return the decoded response. Raises PeerLost, AskTimeout, RemoteFailure, and ValueError from encode."""
         number = next(self._numbers)
         answer = self._asked[number] = asyncio.get_running_loop().create_future()
         try:
-            if not self.write(frames.request_frame(number, self._body(endpoint, message))):
+            if not self.write_frame(frames.encode_request_frame(number, self._encode_request_body(endpoint, message))):
                 raise PeerLost(f"the connection to {self.name} is closed")
             async with asyncio.timeout(timeout_s):
                 frame = await answer
@@ -136,7 +136,7 @@ class Peer:
         finally:
             del self._asked[number]
         if frame.type == frames.RPC_FAILURE:
-            raise RemoteFailure(frames.failure_text(frame))
+            raise RemoteFailure(frames.decode_failure_text(frame))
         try:
             value = self.decode(frame.body)
         except ValueError as error:
@@ -145,44 +145,44 @@ class Peer:
             raise RemoteFailure(value.message)
         return value
 
-    def _body(self, endpoint: str, message: Message | CheckLine) -> bytes:
-        return frames.request_body(self.me, self.address, endpoint, self.encode(message))
+    def _encode_request_body(self, endpoint: str, message: Message | CheckLine) -> bytes:
+        return frames.encode_request_body(self.me, self.address, endpoint, self.encode(message))
 
     # --- methods for SparkEnv
 
     def encode(self, message: Message | CheckLine | bool) -> bytes:
         """Serialize a message for the peer's Spark version, or for the newest version if the peer has sent nothing yet."""
-        return self._codec.encode(message, self.line or self._lines.newest)
+        return self._codec.encode(message, self.line or self._lines.newest_version)
 
     def decode(self, stream: bytes) -> object:
         """Decode a stream, and use its classes to narrow down the peer's Spark version. Raises ValueError."""
         value, fits = self._codec.decode(stream, self._lines)
         if fits is not self._fits and not self.dialled:
-            self._narrow(fits)
+            self._narrow_spark_versions(fits)
         return value
 
-    def _narrow(self, fits: tuple[SparkVersion, ...]) -> None:
+    def _narrow_spark_versions(self, fits: tuple[SparkVersion, ...]) -> None:
         if self._fits is not None:
             fits = tuple(line for line in self._fits if line in fits) or fits
         if fits:
             self._fits, self.line = fits, fits[-1]
 
-    def answered(self, frame: Frame) -> None:
+    def deliver_response(self, frame: Frame) -> None:
         """Deliver a response to the waiting request. A response that arrives after the timeout is dropped."""
         waiting = self._asked.get(frame.request_id)
         if waiting is not None and not waiting.done():
             waiting.set_result(frame)
 
-    def feed(self, data: bytes) -> None:
+    def feed_received_bytes(self, data: bytes) -> None:
         """Decrypt received bytes and pass them to the parser. Raises FrameError."""
         self.parser.feed(data if self.cipher is None else self.cipher.decrypt(data))
 
     @property
-    def pending(self) -> int:
+    def pending_bytes(self) -> int:
         """The number of received bytes that do not form a complete frame yet."""
-        return self.parser.pending + (0 if self.cipher is None else self.cipher.pending)
+        return self.parser.pending_bytes + (0 if self.cipher is None else self.cipher.pending)
 
-    def write(self, data: bytes) -> bool:
+    def write_frame(self, data: bytes) -> bool:
         """Queue a frame. Return False if the connection is closed.
 
         If the send buffer exceeds SEND_LIMIT, abort the connection and return False.
@@ -197,7 +197,7 @@ class Peer:
         return True
 
     @property
-    def unread(self) -> int:
+    def send_buffer_bytes(self) -> int:
         """The number of bytes in the send buffer."""
         return self._transport.get_write_buffer_size()
 
@@ -205,7 +205,7 @@ class Peer:
         """Wait until the send buffer has mostly drained. Raises OSError."""
         await self._writer.drain()
 
-    def fail_requests(self) -> None:
+    def fail_pending_requests(self) -> None:
         """Fail all pending requests with PeerLost after the connection has closed."""
         for waiting in self._asked.values():
             if not waiting.done():

@@ -64,7 +64,7 @@ public class Lookup {
 """
 
 
-def lookup(names: Iterable[str], class_path: Iterable[Path] = ()) -> dict[str, ClassInfo | None]:
+def inspect_classes_in_jvm(names: Iterable[str], class_path: Iterable[Path] = ()) -> dict[str, ClassInfo | None]:
     """Inspect classes in a JVM. A class that is not serializable maps to None, and a class that cannot be loaded is omitted."""
     with tempfile.TemporaryDirectory() as directory:
         source = Path(directory) / "Lookup.java"
@@ -84,11 +84,11 @@ def lookup(names: Iterable[str], class_path: Iterable[Path] = ()) -> dict[str, C
     return found
 
 
-def extended_types(spark_homes: Iterable[Path]) -> set[str]:
+def find_jdk_supertypes(spark_homes: Iterable[Path]) -> set[str]:
     """Return the JDK types that classes in the Spark jars extend or implement."""
     found: set[str] = set()
     for home in spark_homes:
-        for path in homes.jars(home, homes.releases(home)[0]):
+        for path in homes.find_protocol_jars(home, homes.find_spark_releases(home)[0]):
             with zipfile.ZipFile(path) as jar:
                 for name in jar.namelist():
                     if name.endswith(".class"):
@@ -100,13 +100,13 @@ def extended_types(spark_homes: Iterable[Path]) -> set[str]:
     return {name for name in found if name.startswith(("java.", "javax."))}
 
 
-def make_platform(spark_homes: Iterable[Path]) -> Platform:
+def build_jdk_class_table(spark_homes: Iterable[Path]) -> Platform:
     """Build the JDK class table by running a JVM."""
-    wanted = {*classes.PLATFORM, *extended_types(spark_homes)}
+    wanted = {*classes.PLATFORM, *find_jdk_supertypes(spark_homes)}
     infos: dict[str, ClassInfo] = {}
     others = set()
     while wanted:
-        answers = lookup(sorted(wanted))
+        answers = inspect_classes_in_jvm(sorted(wanted))
         if lacking := wanted.intersection(classes.PLATFORM) - set(answers):
             sys.exit(f"the installed Java runtime does not have the required class {sorted(lacking)[0]}")
         infos |= {name: info for name, info in answers.items() if info}
@@ -126,10 +126,10 @@ def main() -> int:
     options = parser.parse_args()
     try:
         if options.platform:
-            made = {"jdk": tables.dump_platform(make_platform(options.homes))}
+            made = {"jdk": tables.serialize_jdk_table(build_jdk_class_table(options.homes))}
         else:
-            found = [homes.table_of(home) for home in options.homes]
-            made = {table.line: tables.dump(table) for table in found}
+            found = [homes.load_class_table(home) for home in options.homes]
+            made = {table.line: tables.serialize_table(table) for table in found}
     except homes.HomeError as error:
         print(error, file=sys.stderr)
         return 1

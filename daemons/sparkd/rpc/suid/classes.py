@@ -216,7 +216,7 @@ ESSENTIAL = (
 )
 
 
-def is_wanted(name: str) -> bool:
+def is_protocol_class(name: str) -> bool:
     """Return whether a class from a jar should be included in a table."""
     return name in _NAMES or name.startswith(PREFIXES)
 

@@ -75,18 +75,18 @@ class _Parser:
         self.pool: list[tuple[int, int]] = [(0, 0)]  # The tag and content offset of each constant pool entry.
 
     def parse(self) -> ClassFile:
-        if self.u4() != 0xCAFEBABE:
+        if self.read_uint32() != 0xCAFEBABE:
             raise ClassFileError("not a class file: wrong magic number")
-        self.skip(4)  # The class file version is not needed.
-        self.read_pool()
-        access = self.u2()
-        internal = self.class_name(self.u2())
-        above = self.u2()
-        superclass = self.class_name(above) if above else None
-        interfaces = [self.class_name(self.u2()) for _ in range(self.u2())]
-        fields = self.members(_FIELD_TYPE)
-        methods = self.members(_METHOD_TYPE)
-        inner = self.inner_access(internal)
+        self.skip_bytes(4)  # The class file version is not needed.
+        self.read_constant_pool()
+        access = self.read_uint16()
+        internal = self.read_class_name(self.read_uint16())
+        above = self.read_uint16()
+        superclass = self.read_class_name(above) if above else None
+        interfaces = [self.read_class_name(self.read_uint16()) for _ in range(self.read_uint16())]
+        fields = self.read_fields_or_methods(_FIELD_TYPE)
+        methods = self.read_fields_or_methods(_METHOD_TYPE)
+        inner = self.read_inner_class_modifiers(internal)
         if self.at != len(self.data):
             raise ClassFileError(f"{len(self.data) - self.at} unexpected bytes after the end of the class at byte {self.at}")
         return ClassFile(
@@ -100,7 +100,7 @@ class _Parser:
 
     # --- numbers
 
-    def skip(self, count: int) -> int:
+    def skip_bytes(self, count: int) -> int:
         """Advance by `count` bytes, and return the previous offset."""
         begin = self.at
         if count > len(self.data) - begin:
@@ -108,36 +108,36 @@ class _Parser:
         self.at = begin + count
         return begin
 
-    def u2(self) -> int:
-        return int.from_bytes(self.data[self.skip(2) : self.at], "big")
+    def read_uint16(self) -> int:
+        return int.from_bytes(self.data[self.skip_bytes(2) : self.at], "big")
 
-    def u4(self) -> int:
-        return int.from_bytes(self.data[self.skip(4) : self.at], "big")
+    def read_uint32(self) -> int:
+        return int.from_bytes(self.data[self.skip_bytes(4) : self.at], "big")
 
     # --- constants
 
-    def read_pool(self) -> None:
-        count = self.u2()
+    def read_constant_pool(self) -> None:
+        count = self.read_uint16()
         while len(self.pool) < count:
-            tag = self.data[self.skip(1)]
+            tag = self.data[self.skip_bytes(1)]
             if tag == _UTF8:
                 self.pool.append((tag, self.at))
-                self.skip(self.u2())
+                self.skip_bytes(self.read_uint16())
             elif width := _WIDTHS.get(tag):
-                self.pool.append((tag, self.skip(width)))
+                self.pool.append((tag, self.skip_bytes(width)))
                 if tag in (_LONG, _DOUBLE):
                     self.pool.append((0, 0))  # A long or a double occupies two pool entries.
             else:
                 raise ClassFileError(f"unknown constant pool tag {tag} at byte {self.at - 1}")
 
-    def constant(self, index: int, tag: int) -> int:
+    def constant_pool_offset(self, index: int, tag: int) -> int:
         """Return the offset of a constant pool entry, after checking that it has the given tag."""
         if index >= len(self.pool) or self.pool[index][0] != tag:
             raise ClassFileError(f"constant {index} does not have the expected tag {tag} (referenced before byte {self.at})")
         return self.pool[index][1]
 
-    def utf8(self, index: int) -> str:
-        offset = self.constant(index, _UTF8)
+    def read_utf8_constant(self, index: int) -> str:
+        offset = self.constant_pool_offset(index, _UTF8)
         length = int.from_bytes(self.data[offset : offset + 2], "big")
         raw = self.data[offset + 2 : offset + 2 + length]
         try:
@@ -145,52 +145,56 @@ class _Parser:
         except ValueError:
             raise ClassFileError(f"constant {index} is not modified UTF-8") from None
 
-    def class_name(self, index: int) -> str:
-        offset = self.constant(index, _CLASS)
-        name = self.utf8(int.from_bytes(self.data[offset : offset + 2], "big"))
+    def read_class_name(self, index: int) -> str:
+        offset = self.constant_pool_offset(index, _CLASS)
+        name = self.read_utf8_constant(int.from_bytes(self.data[offset : offset + 2], "big"))
         if not _CLASS_NAME.fullmatch(name):
             raise ClassFileError(f"constant {index} is not a valid class name")
         return name
 
     # --- tables
 
-    def members(self, kind: re.Pattern[str]) -> tuple[Member, ...]:
+    def read_fields_or_methods(self, kind: re.Pattern[str]) -> tuple[Member, ...]:
         found = []
-        for _ in range(self.u2()):
-            access, name, descriptor = self.u2(), self.utf8(self.u2()), self.utf8(self.u2())
+        for _ in range(self.read_uint16()):
+            access, name, descriptor = (
+                self.read_uint16(),
+                self.read_utf8_constant(self.read_uint16()),
+                self.read_utf8_constant(self.read_uint16()),
+            )
             if not _NAME.fullmatch(name) or not kind.fullmatch(descriptor):
                 raise ClassFileError(f"malformed field or method before byte {self.at}")
             constant = None
-            for attribute, begin, length in self.attributes():
+            for attribute, begin, length in self.read_attribute_table():
                 if attribute == "ConstantValue" and descriptor == "J":
                     if length != 2:
                         raise ClassFileError(f"malformed ConstantValue at byte {begin}")
-                    offset = self.constant(int.from_bytes(self.data[begin : begin + 2], "big"), _LONG)
+                    offset = self.constant_pool_offset(int.from_bytes(self.data[begin : begin + 2], "big"), _LONG)
                     (constant,) = struct.unpack_from(">q", self.data, offset)
             found.append(Member(access, name, descriptor, constant))
         return tuple(found)
 
-    def attributes(self) -> list[tuple[str, int, int]]:
+    def read_attribute_table(self) -> list[tuple[str, int, int]]:
         """Skip an attribute table, and return the name, offset and length of each attribute."""
         found = []
-        for _ in range(self.u2()):
-            name, length = self.utf8(self.u2()), self.u4()
-            found.append((name, self.skip(length), length))
+        for _ in range(self.read_uint16()):
+            name, length = self.read_utf8_constant(self.read_uint16()), self.read_uint32()
+            found.append((name, self.skip_bytes(length), length))
         return found
 
-    def inner_access(self, internal: str) -> int | None:
+    def read_inner_class_modifiers(self, internal: str) -> int | None:
         """Return this class's modifiers from the InnerClasses attribute, or None if it is not an inner class.
 
         The access flags in the class file header are not enough, because they omit private, protected and static.
         """
         found = None
-        for name, begin, length in self.attributes():
+        for name, begin, length in self.read_attribute_table():
             if name != "InnerClasses":
                 continue
             if length < 2 or length != 2 + 8 * int.from_bytes(self.data[begin : begin + 2], "big"):
                 raise ClassFileError(f"malformed InnerClasses at byte {begin}")
             for entry in range(begin + 2, begin + length, 8):
                 inner, _, _, access = struct.unpack_from(">4H", self.data, entry)
-                if self.class_name(inner) == internal:
+                if self.read_class_name(inner) == internal:
                     found = access
         return found

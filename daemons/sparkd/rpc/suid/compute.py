@@ -59,9 +59,9 @@ class Platform:
     others: frozenset[str]
 
 
-def class_info(cls: ClassFile, find: Find, platform: Platform) -> ClassInfo | None:
+def compute_class_info(cls: ClassFile, find: Find, platform: Platform) -> ClassInfo | None:
     """Return a class's descriptor data, or None if the class is not serializable. Raises Unresolved."""
-    traits = _traits(cls, find, platform)
+    traits = _inherited_serialization_flags(cls, find, platform)
     if not traits & (SC_SERIALIZABLE | SC_EXTERNALIZABLE):
         return None
     above = None
@@ -70,7 +70,7 @@ def class_info(cls: ClassFile, find: Find, platform: Platform) -> ClassInfo | No
             above = cls.superclass
         elif cls.superclass not in platform.others:
             parent = find(cls.superclass)
-            above = cls.superclass if parent and _traits(parent, find, platform) else None
+            above = cls.superclass if parent and _inherited_serialization_flags(parent, find, platform) else None
     if traits & SC_ENUM:
         return ClassInfo(cls.name, 0, SC_SERIALIZABLE | SC_ENUM, above, ())
     is_record = cls.superclass == "java.lang.Record"
@@ -78,8 +78,8 @@ def class_info(cls: ClassFile, find: Find, platform: Platform) -> ClassInfo | No
     suid = declared if declared is not None else 0 if is_record else compute_suid(cls)
     if traits & SC_EXTERNALIZABLE:
         return ClassInfo(cls.name, suid, SC_EXTERNALIZABLE | SC_BLOCK_DATA, above, ())
-    flags = SC_SERIALIZABLE | (SC_WRITE_METHOD if not is_record and _has_write_object(cls) else 0)
-    return ClassInfo(cls.name, suid, flags, above, () if cls.modifiers & ACC_INTERFACE else _fields(cls))
+    flags = SC_SERIALIZABLE | (SC_WRITE_METHOD if not is_record and _has_write_object_method(cls) else 0)
+    return ClassInfo(cls.name, suid, flags, above, () if cls.modifiers & ACC_INTERFACE else _serializable_fields(cls))
 
 
 def compute_suid(cls: ClassFile) -> int:
@@ -89,20 +89,20 @@ def compute_suid(cls: ClassFile) -> int:
     # Compilers differ in whether they mark an interface as abstract. Java therefore sets the flag only if the interface has methods.
     if modifiers & ACC_INTERFACE:
         modifiers = modifiers | ACC_ABSTRACT if methods else modifiers & ~ACC_ABSTRACT
-    out = bytearray(_utf(cls.name) + struct.pack(">i", modifiers))
-    for name in sorted(cls.interfaces, key=_java_order):
-        out += _utf(name)
-    for field in sorted(cls.fields, key=lambda field: _java_order(field.name)):
+    out = bytearray(_encode_utf(cls.name) + struct.pack(">i", modifiers))
+    for name in sorted(cls.interfaces, key=_java_string_sort_key):
+        out += _encode_utf(name)
+    for field in sorted(cls.fields, key=lambda field: _java_string_sort_key(field.name)):
         access = field.access & _FIELD_MASK
         if not access & ACC_PRIVATE or not access & (ACC_STATIC | ACC_TRANSIENT):
-            out += _member(field.name, access, field.descriptor)
+            out += _encode_class_member(field.name, access, field.descriptor)
     if any(member.name == "<clinit>" for member in cls.methods):
-        out += _member("<clinit>", ACC_STATIC, "()V")
+        out += _encode_class_member("<clinit>", ACC_STATIC, "()V")
     constructors = [member for member in cls.methods if member.name == "<init>"]
-    for method in sorted(constructors, key=_method_order) + sorted(methods, key=_method_order):
+    for method in sorted(constructors, key=_method_sort_key) + sorted(methods, key=_method_sort_key):
         access = method.access & _METHOD_MASK
         if not access & ACC_PRIVATE:
-            out += _member(method.name, access, method.descriptor.replace("/", "."))
+            out += _encode_class_member(method.name, access, method.descriptor.replace("/", "."))
     digest = hashlib.sha1(bytes(out), usedforsecurity=False).digest()
     return int.from_bytes(digest[:8], "little", signed=True)
 
@@ -117,7 +117,7 @@ def declared_suid(cls: ClassFile) -> int | None:
     return None
 
 
-def _fields(cls: ClassFile) -> tuple[Field, ...]:
+def _serializable_fields(cls: ClassFile) -> tuple[Field, ...]:
     """Return the serializable fields in descriptor order: primitives first, then by name (ObjectStreamField.compareTo)."""
     found = []
     for field in cls.fields:
@@ -126,15 +126,15 @@ def _fields(cls: ClassFile) -> tuple[Field, ...]:
         if not field.access & (ACC_STATIC | ACC_TRANSIENT):
             code = field.descriptor[0]
             found.append(Field(code, field.name, field.descriptor if code in "L[" else ""))
-    return tuple(sorted(found, key=lambda field: (field.code in "L[", _java_order(field.name))))
+    return tuple(sorted(found, key=lambda field: (field.code in "L[", _java_string_sort_key(field.name))))
 
 
-def _has_write_object(cls: ClassFile) -> bool:
+def _has_write_object_method(cls: ClassFile) -> bool:
     wanted = ("writeObject", "(Ljava/io/ObjectOutputStream;)V")
     return any((m.name, m.descriptor) == wanted and m.access & (ACC_PRIVATE | ACC_STATIC) == ACC_PRIVATE for m in cls.methods)
 
 
-def _traits(cls: ClassFile, find: Find, platform: Platform) -> int:
+def _inherited_serialization_flags(cls: ClassFile, find: Find, platform: Platform) -> int:
     """Return which of SC_SERIALIZABLE, SC_EXTERNALIZABLE and SC_ENUM a class inherits. This terminates even on a cyclic hierarchy."""
     found = 0
     seen = {cls.name}
@@ -165,20 +165,20 @@ def _traits(cls: ClassFile, find: Find, platform: Platform) -> int:
     return found
 
 
-def _utf(text: str) -> bytes:
+def _encode_utf(text: str) -> bytes:
     """Encode a name from a class file as modified UTF-8 with a two-byte length prefix."""
     raw = mutf.encode(text)
     return struct.pack(">H", len(raw)) + raw
 
 
-def _member(name: str, access: int, descriptor: str) -> bytes:
-    return _utf(name) + struct.pack(">i", access) + _utf(descriptor)
+def _encode_class_member(name: str, access: int, descriptor: str) -> bytes:
+    return _encode_utf(name) + struct.pack(">i", access) + _encode_utf(descriptor)
 
 
-def _java_order(text: str) -> bytes:
+def _java_string_sort_key(text: str) -> bytes:
     """Return a sort key that orders strings like Java's String.compareTo, by UTF-16 code units."""
     return text.encode("utf-16-be", "surrogatepass")
 
 
-def _method_order(method: Member) -> tuple[bytes, bytes]:
-    return _java_order(method.name), _java_order(method.descriptor)
+def _method_sort_key(method: Member) -> tuple[bytes, bytes]:
+    return _java_string_sort_key(method.name), _java_string_sort_key(method.descriptor)

@@ -18,7 +18,7 @@ from pathlib import Path
 from ...util import shared_files
 from . import classes, tables
 from .classfile import SIZE_LIMIT, ClassFile, ClassFileError, parse
-from .compute import ClassInfo, Unresolved, class_info
+from .compute import ClassInfo, Unresolved, compute_class_info
 from .tables import Table, TableError
 
 log = logging.getLogger(__name__)
@@ -53,7 +53,7 @@ class Release:
     scala: str
 
 
-def releases(home: Path) -> tuple[Release, ...]:
+def find_spark_releases(home: Path) -> tuple[Release, ...]:
     """Return the release of each spark-core jar in an installation. The caller decides what to do if there are several."""
     found = []
     for path in sorted(home.glob("jars/spark-core_*.jar")):
@@ -63,21 +63,21 @@ def releases(home: Path) -> tuple[Release, ...]:
     return tuple(dict.fromkeys(found))
 
 
-def table_of(home: Path, cache: Path | None = None) -> Table:
+def load_class_table(home: Path, cache: Path | None = None) -> Table:
     """Return the serialVersionUIDs and fields of the protocol classes in a Spark installation. Raises HomeError.
 
     The result is cached under a hash of the jars. The call reads 25 MiB and takes under 1 s.
     """
-    found = releases(home)
+    found = find_spark_releases(home)
     if len(found) != 1:
         raise HomeError(f"{home}: expected one spark-core release in the jars directory, found {len(found)}")
     try:
-        paths = jars(home, found[0])
-        digests = {path.name: _digest(path) for path in paths}
-        entry = cache / _entry(digests) if cache else None
-        if entry and (table := _cached(entry, found[0], digests)):
+        paths = find_protocol_jars(home, found[0])
+        digests = {path.name: _file_sha256(path) for path in paths}
+        entry = cache / _cache_file_name(digests) if cache else None
+        if entry and (table := _read_cached_table(entry, found[0], digests)):
             return table
-        table = compute(found[0], paths, digests)
+        table = compute_class_table(found[0], paths, digests)
     except HomeError:
         raise
     except (OSError, zipfile.BadZipFile, NotImplementedError, ValueError, struct.error) as error:
@@ -87,18 +87,18 @@ def table_of(home: Path, cache: Path | None = None) -> Table:
     return table
 
 
-def compute(release: Release, paths: list[Path], digests: dict[str, str]) -> Table:
+def compute_class_table(release: Release, paths: list[Path], digests: dict[str, str]) -> Table:
     """Compute a class table from jars. Raises HomeError and the exceptions of zipfile."""
     with contextlib.ExitStack() as stack:
-        jars_classes = JarClasses([stack.enter_context(zipfile.ZipFile(_checked(path))) for path in paths])
+        jars_classes = JarClasses([stack.enter_context(zipfile.ZipFile(_validate_jar(path))) for path in paths])
         found: dict[str, ClassInfo] = {}
-        waiting = [name for name in jars_classes.index if classes.is_wanted(name)]
+        waiting = [name for name in jars_classes.index if classes.is_protocol_class(name)]
         while waiting:
             name = waiting.pop()
-            if name in found or (cls := jars_classes.find(name)) is None:
+            if name in found or (cls := jars_classes.find_class(name)) is None:
                 continue
             try:
-                info = class_info(cls, jars_classes.find, tables.platform())
+                info = compute_class_info(cls, jars_classes.find_class, tables.load_jdk_table())
             except Unresolved as error:
                 raise HomeError(f"{paths[0]}: {error}") from error
             if info:
@@ -125,15 +125,15 @@ class JarClasses:
         self._parsed: dict[str, ClassFile | None] = {}
         self._size = 0
 
-    def find(self, name: str) -> ClassFile | None:
+    def find_class(self, name: str) -> ClassFile | None:
         """Return a parsed class, or None if no jar contains it. Raises HomeError."""
         if name not in self._parsed:
             if len(self._parsed) >= CLASSES_LIMIT:
                 raise HomeError(f"computing the class table requires more than {CLASSES_LIMIT} classes")
-            self._parsed[name] = self._read(*self.index[name]) if name in self.index else None
+            self._parsed[name] = self._read_class_file(*self.index[name]) if name in self.index else None
         return self._parsed[name]
 
-    def _read(self, jar: zipfile.ZipFile, item: zipfile.ZipInfo) -> ClassFile:
+    def _read_class_file(self, jar: zipfile.ZipFile, item: zipfile.ZipInfo) -> ClassFile:
         """Read and parse a class file from a jar.
 
         A jar can declare a false file size, so the size limit is checked against the bytes that are actually read.
@@ -152,7 +152,7 @@ class JarClasses:
             raise HomeError(f"{where}: {error}") from error
 
 
-def _checked(path: Path) -> Path:
+def _validate_jar(path: Path) -> Path:
     """Return the path of a jar after checking the size of its ZIP directory. Raises HomeError.
 
     The size is limited because zipfile loads the whole directory into memory. ZIP64 archives are rejected, because Spark never needs them.
@@ -168,7 +168,7 @@ def _checked(path: Path) -> Path:
     return path
 
 
-def jars(home: Path, release: Release) -> list[Path]:
+def find_protocol_jars(home: Path, release: Release) -> list[Path]:
     """Return the jars to be read, spark-core first."""
     patterns = [f"{part}_{release.scala}-{release.release}.jar" for part in PARTS] + [f"scala-library-{release.scala}.*.jar"]
     found = [path for pattern in patterns for path in sorted(home.glob(f"jars/{pattern}"))]
@@ -178,7 +178,7 @@ def jars(home: Path, release: Release) -> list[Path]:
     return found
 
 
-def _digest(path: Path) -> str:
+def _file_sha256(path: Path) -> str:
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
@@ -186,16 +186,16 @@ def _digest(path: Path) -> str:
 # --- cache
 
 
-def _entry(digests: dict[str, str]) -> str:
+def _cache_file_name(digests: dict[str, str]) -> str:
     """Return a table's cache file name, which is a hash of the jars, the class lists and the cache format."""
     text = "\n".join([str(FORMAT), *sorted(digests.values()), *classes.PREFIXES, *classes.SPARK, *classes.SCALA])
     return f"lines-{hashlib.sha256(text.encode()).hexdigest()}.json"
 
 
-def _cached(entry: Path, release: Release, digests: dict[str, str]) -> Table | None:
+def _read_cached_table(entry: Path, release: Release, digests: dict[str, str]) -> Table | None:
     try:
         with entry.open("rb") as file:
-            table = tables.load(file.read(TABLE_LIMIT))
+            table = tables.parse_table(file.read(TABLE_LIMIT))
     except FileNotFoundError:
         return None
     except (OSError, TableError) as error:
@@ -209,6 +209,6 @@ def _write_cache(entry: Path, table: Table) -> None:
     """Write a class table to the cache atomically. Errors are only logged, because a missing cache merely slows down the next start."""
     try:
         entry.parent.mkdir(parents=True, exist_ok=True)
-        shared_files.replace(entry, tables.dump(table))
+        shared_files.replace_atomically(entry, tables.serialize_table(table))
     except OSError as error:
         log.warning("event=lines_cache_not_written file=%s why=%s", entry, error)

@@ -24,10 +24,10 @@ import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ...shared.versions import numbers_of
+from ...shared.versions import parse_version
 from . import homes as installed
 from . import tables
-from .classes import is_wanted
+from .classes import is_protocol_class
 from .compute import ClassInfo
 from .tables import Table
 
@@ -49,14 +49,14 @@ class SparkVersion:
         self.release = table.release  # The release that the table was computed from, such as "4.3.0".
         self.scala = table.scala  # "2.12" or "2.13"
 
-    def info(self, class_name: str) -> ClassInfo:
+    def class_metadata(self, class_name: str) -> ClassInfo:
         """Return the metadata of a Spark, Scala or JDK class. Raises KeyError if this version does not have the class."""
         classes = self.table.classes
-        return classes[class_name] if class_name in classes else tables.platform().classes[class_name]
+        return classes[class_name] if class_name in classes else tables.load_jdk_table().classes[class_name]
 
-    def has(self, class_name: str) -> bool:
+    def has_class(self, class_name: str) -> bool:
         """Return whether this Spark version has the class."""
-        return class_name in self.table.classes or class_name in tables.platform().classes
+        return class_name in self.table.classes or class_name in tables.load_jdk_table().classes
 
     def __repr__(self) -> str:
         """Show the minor version and the release."""
@@ -79,73 +79,75 @@ class SparkVersions:
         self._computed: list[SparkVersion] = []
         self._lines: tuple[SparkVersion, ...] = ()
         self._index: dict[tuple[str, int], tuple[SparkVersion, ...]] = {}
-        self._shipped = [SparkVersion(tables.shipped(name)) for name in tables.SHIPPED]
-        self._arrange()
+        self._shipped = [SparkVersion(tables.load_bundled_table(name)) for name in tables.SHIPPED]
+        self._rebuild_suid_index()
 
     @property
-    def newest(self) -> SparkVersion:
+    def newest_version(self) -> SparkVersion:
         """The newest Spark version."""
-        return self.all()[-1]
+        return self.all_versions()[-1]
 
-    def all(self) -> tuple[SparkVersion, ...]:
+    def all_versions(self) -> tuple[SparkVersion, ...]:
         """Return all supported Spark versions, newest last.
 
         Several entries can have the same version name. The later entry then takes precedence: the entry bundled with sparkd comes first,
         and the entry from the first configured Spark installation comes last.
         """
-        self.prepare()
+        self.load_unbundled_releases()
         return self._lines
 
-    def named(self, name: str) -> SparkVersion | None:
+    def find_version_by_name(self, name: str) -> SparkVersion | None:
         """Return the Spark version with this name, or None. Data from an installed Spark takes precedence over sparkd's bundled data."""
-        self.prepare()
+        self.load_unbundled_releases()
         return next((line for line in reversed(self._lines) if line.name == name), None)
 
-    def of(self, class_name: str, suid: int) -> tuple[SparkVersion, ...]:
+    def versions_with_suid(self, class_name: str, suid: int) -> tuple[SparkVersion, ...]:
         """Return the Spark versions that have this class with this serialVersionUID, in the order of all()."""
-        self.prepare()
+        self.load_unbundled_releases()
         if found := self._index.get((class_name, suid)):
             return found
-        known = tables.platform().classes.get(class_name)
+        known = tables.load_jdk_table().classes.get(class_name)
         if known:
             return self._lines if known.suid == suid else ()
-        if self._unread and is_wanted(class_name):
-            self._read(self._unread)
+        if self._unread and is_protocol_class(class_name):
+            self._load_installations(self._unread)
             return self._index.get((class_name, suid), ())
         return ()
 
-    def prepare(self) -> None:
+    def load_unbundled_releases(self) -> None:
         """Compute serialVersionUIDs from the jars of the installed Spark releases, except for releases that have a bundled table."""
         if not self._prepared:
             shipped = {line.release for line in self._shipped}
-            self._read([home for home in self._unread if any(found.release not in shipped for found in _releases(home))])
+            self._load_installations(
+                [home for home in self._unread if any(found.release not in shipped for found in _find_spark_releases(home))]
+            )
             self._prepared = True
 
-    def complete(self) -> None:
+    def load_all_installations(self) -> None:
         """Read all installations now, so that a later lookup cannot block the event loop by reading them."""
-        self._read(self._unread)
+        self._load_installations(self._unread)
         self._prepared = True
 
-    def _read(self, homes: Sequence[Path]) -> None:
+    def _load_installations(self, homes: Sequence[Path]) -> None:
         """Compute the class tables of these installations. Each is attempted only once, even if it fails."""
         with self._lock:
             for home in [home for home in homes if home in self._unread]:
-                if line := self._line(home):
+                if line := self._read_installed_version(home):
                     self._computed.append(line)
-                    self._arrange()
+                    self._rebuild_suid_index()
                 self._unread = [other for other in self._unread if other != home]
 
-    def _line(self, home: Path) -> SparkVersion | None:
+    def _read_installed_version(self, home: Path) -> SparkVersion | None:
         """Read the Spark version of an installation.
 
         Return None if the installation is unreadable, or if a version with the same name and identical classes is already loaded.
         """
         try:
-            table = installed.table_of(home, self._cache)
+            table = installed.load_class_table(home, self._cache)
         except installed.HomeError as error:
             log.warning("event=spark_home_unreadable why=%s", error)
             return None
-        if any(line.table.same_classes(table) for line in [*self._shipped, *self._computed] if line.name == table.line):
+        if any(line.table.has_same_classes(table) for line in [*self._shipped, *self._computed] if line.name == table.line):
             return None
         if table.line not in tables.SHIPPED:
             log.warning(
@@ -156,24 +158,24 @@ class SparkVersions:
             log.info("event=spark_line_computed line=%s release=%s home=%s", table.line, table.release, home)
         return SparkVersion(table)
 
-    def _arrange(self) -> None:
-        lines = sorted([*self._shipped, *reversed(self._computed)], key=lambda line: numbers_of(line.name))
+    def _rebuild_suid_index(self) -> None:
+        lines = sorted([*self._shipped, *reversed(self._computed)], key=lambda line: parse_version(line.name))
         index: dict[tuple[str, int], tuple[SparkVersion, ...]] = {}
         for line in lines:
-            for name, suid in suids(line.table.classes).items():
+            for name, suid in suids_by_class(line.table.classes).items():
                 index[name, suid] = (*index.get((name, suid), ()), line)
         self._index, self._lines = index, tuple(lines)
 
 
-def suids(classes: Mapping[str, ClassInfo]) -> dict[str, int]:
+def suids_by_class(classes: Mapping[str, ClassInfo]) -> dict[str, int]:
     """Return a mapping from class name to serialVersionUID."""
     if isinstance(classes, tables.Classes):
-        return classes.suids()
+        return classes.suids_by_class()
     return {name: info.suid for name, info in classes.items()}
 
 
-def _releases(home: Path) -> tuple[installed.Release, ...]:
+def _find_spark_releases(home: Path) -> tuple[installed.Release, ...]:
     try:
-        return installed.releases(home)
+        return installed.find_spark_releases(home)
     except OSError:
         return ()  # table_of reports the error later, if this installation is ever needed.

@@ -43,14 +43,14 @@ class Classes(Mapping[str, ClassInfo]):
         """Return the metadata of a class. Raises KeyError if the table does not have it."""
         made = self._made.get(name)
         if made is None:
-            made = self._made[name] = _info(name, self._rows[name])
+            made = self._made[name] = _row_to_class_info(name, self._rows[name])
         return made
 
     def __contains__(self, name: object) -> bool:
         """Return whether the table has the class."""
         return name in self._rows
 
-    def suids(self) -> dict[str, int]:
+    def suids_by_class(self) -> dict[str, int]:
         """Return a mapping from class name to serialVersionUID, without creating ClassInfo objects."""
         return {name: row[0] for name, row in self._rows.items()}
 
@@ -74,28 +74,28 @@ class Table:
     absent: frozenset[str]
     classes: Mapping[str, ClassInfo]
 
-    def same_classes(self, other: Table) -> bool:
+    def has_same_classes(self, other: Table) -> bool:
         """Return whether both tables have identical classes."""
         return dict(self.classes) == dict(other.classes)
 
 
-def dump(table: Table) -> str:
+def serialize_table(table: Table) -> str:
     """Serialize a table as JSON with one sorted line per class, so that the diff for a new release is readable."""
     head = {"line": table.line, "release": table.release, "scala": table.scala, "jars": dict(sorted(table.jars.items()))}
-    return _dump(head | {"absent": sorted(table.absent)}, table.classes.values())
+    return _format_table_json(head | {"absent": sorted(table.absent)}, table.classes.values())
 
 
-def dump_platform(platform: Platform) -> str:
+def serialize_jdk_table(platform: Platform) -> str:
     """Serialize the JDK table as JSON."""
-    return _dump({"others": sorted(platform.others)}, platform.classes.values())
+    return _format_table_json({"others": sorted(platform.others)}, platform.classes.values())
 
 
-def load(text: str | bytes) -> Table:
+def parse_table(text: str | bytes) -> Table:
     """Parse a table and validate every row. Raises TableError."""
-    raw = _parse(text)
-    table = _table(raw)
+    raw = _parse_json(text)
+    table = _build_table(raw)
     for name, row in raw["classes"].items():
-        _check(name, row)
+        _validate_row(name, row)
     check_superclasses(table)
     return table
 
@@ -105,7 +105,7 @@ def check_superclasses(table: Table) -> None:
     for name in table.classes:
         above: str | None = name
         for _ in range(SUPERCLASSES_LIMIT):
-            if above is None or above in platform().classes:
+            if above is None or above in load_jdk_table().classes:
                 break
             if above not in table.classes:
                 raise TableError(f"{name[:200]}: a superclass is missing from the table")
@@ -115,23 +115,23 @@ def check_superclasses(table: Table) -> None:
 
 
 @functools.cache
-def shipped(line: str) -> Table:
+def load_bundled_table(line: str) -> Table:
     """Return the bundled table of a Spark minor version."""
-    return _table(_parse(_resource(line)))
+    return _build_table(_parse_json(_read_bundled_file(line)))
 
 
 @functools.cache
-def platform() -> Platform:
+def load_jdk_table() -> Platform:
     """Return the bundled JDK table."""
-    raw = _parse(_resource("jdk"))
+    raw = _parse_json(_read_bundled_file("jdk"))
     return Platform(Classes(raw["classes"]), frozenset(raw["others"]))
 
 
-def _resource(name: str) -> bytes:
+def _read_bundled_file(name: str) -> bytes:
     return (resources.files(__package__) / "tables" / f"{name}.json").read_bytes()
 
 
-def _parse(text: str | bytes) -> dict[str, Any]:
+def _parse_json(text: str | bytes) -> dict[str, Any]:
     try:
         raw = json.loads(text)
     except (ValueError, RecursionError):
@@ -141,7 +141,7 @@ def _parse(text: str | bytes) -> dict[str, Any]:
     return raw
 
 
-def _table(raw: dict[str, Any]) -> Table:
+def _build_table(raw: dict[str, Any]) -> Table:
     head = [raw.get(key) for key in ("line", "release", "scala")]
     jars, absent = raw.get("jars"), raw.get("absent")
     if not all(isinstance(text, str) and _RELEASE.fullmatch(text) for text in head):
@@ -154,13 +154,13 @@ def _table(raw: dict[str, Any]) -> Table:
     return Table(line, release, scala, jars, frozenset(absent), Classes(raw["classes"]))
 
 
-def _info(name: str, row: Any) -> ClassInfo:
+def _row_to_class_info(name: str, row: Any) -> ClassInfo:
     suid, flags, superclass, descriptors = row
     fields = (Field(kind, field, "") if kind in _PRIMITIVES else Field(kind[0], field, kind) for field, kind in descriptors.items())
     return ClassInfo(name, suid, flags, superclass, tuple(fields))
 
 
-def _check(name: str, row: Any) -> None:
+def _validate_row(name: str, row: Any) -> None:
     match row:
         case [int(suid), int(flags), None | str(), dict(fields)] if -(2**63) <= suid < 2**63 and 0 <= flags < 256:
             if all(isinstance(kind, str) and (kind in _PRIMITIVES or kind[:1] in ("L", "[")) for kind in fields.values()):
@@ -168,7 +168,7 @@ def _check(name: str, row: Any) -> None:
     raise TableError(f"class table has a malformed row for {name[:200]}")
 
 
-def _dump(head: Mapping[str, object], infos: Iterable[ClassInfo]) -> str:
+def _format_table_json(head: Mapping[str, object], infos: Iterable[ClassInfo]) -> str:
     rows = []
     for info in sorted(infos, key=lambda info: info.name):
         fields = {field.name: field.signature or field.code for field in info.fields}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts, equal, some_names
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts, check_equal, join_first_names
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import FINAL
 
 #: The states of a driver that is no longer running. RELAUNCHING is included because the Apache daemons relaunch a driver under a new ID,
@@ -17,34 +17,34 @@ JOURNALS = re.compile(r"journal-\d+-\d+|records/.+")
 APP, WORKER = "app_", "worker_"
 
 
-def word_count(facts: Facts) -> Check:
+def check_word_count_result(facts: Facts) -> Check:
     """Check that the word count that was running when the master died returned the correct result in the same spark-shell session."""
-    one, at = facts.recorded.wordcount, facts.fault_at
+    one, at = facts.recorded.wordcount, facts.first_fault_time
     text, wanted = "result of the word count that ran during the fault", "right"
     if one is None or one.begun is None or at is None:
-        return equal("word_count", text, None, wanted, "", "there was no word count, or no fault")
+        return check_equal("word_count", text, None, wanted, "", "there was no word count, or no fault")
     if one.ended is None:
-        return equal("word_count", text, "lost", wanted, "", one.error or "the word count never finished")
+        return check_equal("word_count", text, "lost", wanted, "", one.error or "the word count never finished")
     if not one.begun < at < one.ended:
-        return equal("word_count", text, None, wanted, "", "the master did not die during the word count")
+        return check_equal("word_count", text, None, wanted, "", "the master did not die during the word count")
     if not one.ok:
-        return equal("word_count", text, "wrong", wanted, "", one.error)
+        return check_equal("word_count", text, "wrong", wanted, "", one.error)
     if len({name.partition(" ")[0] for name in one.sessions}) != len(one.sessions):
-        return equal("word_count", text, "in another session", wanted, "", ", ".join(sorted(one.sessions)))
-    return equal("word_count", text, "right", wanted, "")
+        return check_equal("word_count", text, "in another session", wanted, "", ", ".join(sorted(one.sessions)))
+    return check_equal("word_count", text, "right", wanted, "")
 
 
-def directory_shown(facts: Facts) -> Check:
+def check_recovery_directory_entries(facts: Facts) -> Check:
     """Check that the master's recovery directory had the expected entries before and after the fault."""
     before, after = (facts.recorded.directory.get(when, frozenset()) for when in ("before", "after"))
     text = f"recovery directory entries missing after the fault ({len(before)} existed before)"
     if not before or not after:
-        return equal("directory_shown", text, None, 0, "", "the directory was empty or not listed before or after the fault")
-    missing = _missing_sparkd(before, after) if facts.sparkd else _missing_apache(facts, before, after)
-    return equal("directory_shown", text, len(missing), 0, "", some_names(missing))
+        return check_equal("directory_shown", text, None, 0, "", "the directory was empty or not listed before or after the fault")
+    missing = _missing_sparkd_entries(before, after) if facts.is_sparkd else _missing_apache_entries(facts, before, after)
+    return check_equal("directory_shown", text, len(missing), 0, "", join_first_names(missing))
 
 
-def _missing_sparkd(before: frozenset[str], after: frozenset[str]) -> list[str]:
+def _missing_sparkd_entries(before: frozenset[str], after: frozenset[str]) -> list[str]:
     missing = [name for name in SPARKD_ALWAYS if name not in before or name not in after]
     if not any(JOURNALS.fullmatch(name) for name in before) or not any(JOURNALS.fullmatch(name) for name in after):
         missing.append("a journal or records")
@@ -52,13 +52,13 @@ def _missing_sparkd(before: frozenset[str], after: frozenset[str]) -> list[str]:
     return missing + sorted(name for name in after - before if name.startswith("set-aside/"))
 
 
-def _missing_apache(facts: Facts, before: frozenset[str], after: frozenset[str]) -> list[str]:
+def _missing_apache_entries(facts: Facts, before: frozenset[str], after: frozenset[str]) -> list[str]:
     """Return the entries that are missing from an Apache master's recovery directory after the fault.
 
     Each running application must still have its file. There must be at least as many worker files as before the fault.
     """
-    listed_at = next((step.begin for step in facts.recorded.course.steps if step.name == "directory-after"), facts.history.end)
-    apps = facts.apps(listed_at)
+    listed_at = next((step.begin for step in facts.recorded.course.steps if step.name == "directory-after"), facts.poll_history.end_time)
+    apps = facts.listed_application_ids(listed_at)
     missing = sorted(name for name in before - after if name.startswith(APP) and name[len(APP) :] in apps)
     counts = [sum(name.startswith(WORKER) for name in names) for names in (before, after)]
     if not any(name.startswith(APP) for name in before):
@@ -68,20 +68,20 @@ def _missing_apache(facts: Facts, before: frozenset[str], after: frozenset[str])
     return missing + [f"a worker ({counts[1]} of {counts[0]})"] * max(0, counts[0] - counts[1])
 
 
-def left_behind(facts: Facts) -> Check:
+def check_cleanup_complete(facts: Facts) -> Check:
     """Check that all faults were rolled back, and that none of the drivers that the drill submitted was still active at the end."""
     course, text = facts.recorded.course, "faults and drivers still active at the end"
     healed = {one.host for one in course.healed}
     touched = {step.host for step in course.steps if step.do == "fault" and step.ok}
     if not healed or not touched:
-        return equal("left_behind", text, None, 0, "", "no host was cleaned up" if touched else "no fault was injected")
+        return check_equal("left_behind", text, None, 0, "", "no host was cleaned up" if touched else "no fault was injected")
     left = [f"{one.host}: {what}" for one in course.healed for what in one.left]
     left += [f"{host} was not cleaned up" for host in sorted(touched - healed)]
-    left += _active(facts)
-    return equal("left_behind", text, len(left), 0, "", "; ".join(left[:5]))
+    left += _describe_unfinished_drivers(facts)
+    return check_equal("left_behind", text, len(left), 0, "", "; ".join(left[:5]))
 
 
-def _active(facts: Facts) -> list[str]:
+def _describe_unfinished_drivers(facts: Facts) -> list[str]:
     """Return a message for each of the drill's drivers that is still active or has no known final state.
 
     Driver states have two sources: the leader's final driver list, and the records of work.py, the script that submits the drivers. The

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts, at_most, equal, some_names
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import (
+    Check,
+    Facts,
+    check_at_most,
+    check_equal,
+    join_first_names,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import OUTAGE, QUEUED, SUPERVISED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     RUNS_S,
@@ -22,60 +28,66 @@ SENT_SPARKD, SENT_APACHE = 3, 1
 QUEUED_LEAST = 2
 
 
-def submissions_failed(facts: Facts) -> Check:
+def check_submissions_acknowledged(facts: Facts) -> Check:
     """Check that a master acknowledged every submission, before and after the fault.
 
     With the Apache daemons, a submission does not count as failed if the master died before responding, because its outcome is unknown.
     With sparkd there is no such exception, because the client retries the request under the same ID.
     """
-    at, made = facts.fault_at, facts.submissions.made
-    failed = [one for one in made if not one.driver and (facts.sparkd or not one.unknown)]
+    at, made = facts.first_fault_time, facts.periodic_submissions.made
+    failed = [one for one in made if not one.driver and (facts.is_sparkd or not one.unknown)]
     text = f"submissions that were not acknowledged, of {len(made)}"
     if failed:
-        return equal("submissions_failed", text, len(failed), 0, "", f"{len(failed)} failed, the first: {failed[0].error}")
+        return check_equal("submissions_failed", text, len(failed), 0, "", f"{len(failed)} failed, the first: {failed[0].error}")
     # The check needs a submission that was sent after the fault. The drill always sends one extra submission at its end (`new_submission`).
     # With sparkd, a regular submission is required in addition. With the Apache daemons, submissions are rare, so the extra one is enough.
-    new = facts.recorded.new_submission if facts.sparkd else None
+    new = facts.recorded.new_submission if facts.is_sparkd else None
     if at is None or not any(one.end <= at for one in made) or not any(one.begin > at for one in made if one != new):
-        return equal("submissions_failed", text, None, 0, "", "no submissions both before and after the fault")
-    return equal("submissions_failed", text, 0, 0, "")
+        return check_equal("submissions_failed", text, None, 0, "", "no submissions both before and after the fault")
+    return check_equal("submissions_failed", text, 0, 0, "")
 
 
-def _of_acknowledged(facts: Facts, name: str, text: str, wrong: list[str], known: bool = True) -> Check:
+def _check_acknowledged_submissions(facts: Facts, name: str, text: str, wrong: list[str], known: bool = True) -> Check:
     """Return a check that passes if the list of problem submissions (`wrong`) is empty.
 
     The check fails for lack of data if no submission was acknowledged, or if the driver list is unavailable (`known` is false).
     """
-    count = len(facts.submissions.acknowledged)
+    count = len(facts.periodic_submissions.acknowledged_submissions)
     value = len(wrong) if count and known else None
-    why = some_names(wrong) if wrong else "no submission was acknowledged" if not count else "the driver list is unavailable"
-    return equal(name, f"{text}, of {count}", value, 0, "", why)
+    why = join_first_names(wrong) if wrong else "no submission was acknowledged" if not count else "the driver list is unavailable"
+    return check_equal(name, f"{text}, of {count}", value, 0, "", why)
 
 
-def submissions_lost(facts: Facts) -> Check:
+def check_no_submissions_lost(facts: Facts) -> Check:
     """Check that every acknowledged submission ran."""
-    return _of_acknowledged(facts, "submissions_lost", "acknowledged submissions that never ran", facts.submissions.lost())
+    return _check_acknowledged_submissions(
+        facts, "submissions_lost", "acknowledged submissions that never ran", facts.periodic_submissions.keys_that_never_ran()
+    )
 
 
-def submissions_twice(facts: Facts) -> Check:
+def check_no_duplicate_runs(facts: Facts) -> Check:
     """Check that no submission ran more than once."""
-    return _of_acknowledged(facts, "submissions_twice", "submissions that ran more than once", facts.submissions.twice())
+    return _check_acknowledged_submissions(
+        facts, "submissions_twice", "submissions that ran more than once", facts.periodic_submissions.keys_with_excess_runs()
+    )
 
 
-def submissions_unfinished(facts: Facts) -> Check:
+def check_submissions_finished(facts: Facts) -> Check:
     """Check that every submission that started also finished, unless the cluster reported that it did not."""
-    return _of_acknowledged(facts, "submissions_unfinished", "submissions that started but did not finish", facts.submissions.unfinished())
+    return _check_acknowledged_submissions(
+        facts, "submissions_unfinished", "submissions that started but did not finish", facts.periodic_submissions.unfinished_keys()
+    )
 
 
-def states_wrong(facts: Facts) -> Check:
+def check_reported_driver_states(facts: Facts) -> Check:
     """Check that the cluster reported FINISHED for exactly those submissions that ran to completion."""
-    of = facts.submissions
-    cut = any(of.excused(one) for one in of.acknowledged)
+    of = facts.periodic_submissions
+    cut = any(of.was_driver_killed_by_fault(one) for one in of.acknowledged_submissions)
     text = "submissions reported in the wrong state" if cut else "submissions not reported as FINISHED"
-    return _of_acknowledged(facts, "states_wrong", text, of.wrong_states(), of.drivers is not None)
+    return _check_acknowledged_submissions(facts, "states_wrong", text, of.describe_wrong_states(), of.drivers is not None)
 
 
-def new_submission(facts: Facts) -> Check:
+def check_new_submission_time(facts: Facts) -> Check:
     """Check how long a submission that was sent after the recovery took to be accepted, including client startup.
 
     Its driver must also run exactly once and finish.
@@ -84,33 +96,33 @@ def new_submission(facts: Facts) -> Check:
     runs = facts.recorded.runs.get(one.key, []) if one else []
     why = "no new submission was sent" if one is None else one.error or "the driver did not run exactly once and finish"
     value = one.end - one.begin if one is not None and one.driver and len(runs) == 1 and runs[0].end is not None else None
-    return at_most(facts, "max_new_submission_s", "until a new submission was accepted", value, "s", why)
+    return check_at_most(facts, "max_new_submission_s", "until a new submission was accepted", value, "s", why)
 
 
-def _part(facts: Facts, part: str) -> Submissions:
+def _submissions_in_category(facts: Facts, part: str) -> Submissions:
     """Return the drill's submissions of one category (`part`, such as queued or supervised), with their outcomes."""
     made = facts.recorded.work.parts.get(part, [])
     runs = {one.key: facts.recorded.runs[one.key] for one in made if one.key in facts.recorded.runs}
     lasts_s = SUPERVISED_S if part == SUPERVISED else RUNS_S
-    return Submissions(made, runs, facts.recorded.drivers, facts.cuts, facts.recorded.course.wall_offset, lasts_s)
+    return Submissions(made, runs, facts.recorded.drivers, facts.worker_interruptions, facts.recorded.course.wall_offset, lasts_s)
 
 
-def outage_submissions(facts: Facts) -> Check:
+def check_submissions_during_outage(facts: Facts) -> Check:
     """Check that every submission that was sent while there was no leader either ran once or was rejected."""
-    of, window = _part(facts, OUTAGE), facts.no_leader
+    of, window = _submissions_in_category(facts, OUTAGE), facts.confirmed_leaderless_interval
     sent = [one for one in of.made if window is not None and window[0] < one.begin < window[1]]
     text = f"submissions without a leader that were lost, ran twice or hung, of {len(sent)}"
-    least = SENT_SPARKD if facts.sparkd else SENT_APACHE
+    least = SENT_SPARKD if facts.is_sparkd else SENT_APACHE
     if len(sent) < least:
-        return equal("outage_submissions", text, None, 0, "", f"{len(sent)} were sent during the outage, at least {least} are needed")
-    found = (("never ran", of.lost()), ("did not finish", of.unfinished()), ("ran twice", of.twice()))
+        return check_equal("outage_submissions", text, None, 0, "", f"{len(sent)} were sent during the outage, at least {least} are needed")
+    found = (("never ran", of.keys_that_never_ran()), ("did not finish", of.unfinished_keys()), ("ran twice", of.keys_with_excess_runs()))
     bad = {key: what for what, keys in found for key in keys}
     bad |= {one.key: "got no response" for one in of.made if one.unknown and not one.driver}
     wrong = [f"{key} {what}" for key, what in bad.items()]
-    return equal("outage_submissions", text, len(wrong), 0, "", some_names(wrong))
+    return check_equal("outage_submissions", text, len(wrong), 0, "", join_first_names(wrong))
 
 
-def _attempts(of: Submissions, one: Submission, followed: str) -> list[str]:
+def _supervised_attempt_problems(of: Submissions, one: Submission, followed: str) -> list[str]:
     """Return a message for each problem with the attempts of a supervised driver. Each restart of the driver is a new attempt.
 
     The driver's final state comes from the leader's driver list. If the driver is not listed, `followed` is used instead: the last state
@@ -119,7 +131,7 @@ def _attempts(of: Submissions, one: Submission, followed: str) -> list[str]:
     tries = sorted(of.runs.get(one.key, []), key=lambda run: run.begin)
     wrong = []
     for before, after in pairwise(tries):
-        over = _over(of, before)
+        over = _run_failure_time(of, before)
         if over is None:
             wrong.append(f"the attempt on {before.host} was relaunched on {after.host} for no reason")
         elif over > after.begin + SLACK_S:
@@ -127,7 +139,7 @@ def _attempts(of: Submissions, one: Submission, followed: str) -> list[str]:
     ended = [run for run in tries if run.end is not None]
     if len(ended) != 1 or tries[-1] is not ended[0]:
         wrong.append(f"{len(ended)} attempts finished, but only the last attempt should")
-    driver, cut = of.driver(one), sum(of.was_cut(run) for run in tries)
+    driver, cut = of.find_driver(one), sum(of.was_run_killed_by_fault(run) for run in tries)
     if driver is not None and driver.attempt is not None and driver.attempt <= cut:
         wrong.append(f"the cluster counts {driver.attempt} attempts, but {cut} were interrupted")
     # The Apache daemons relaunch the driver under a new ID and leave the original in RELAUNCHING.
@@ -137,41 +149,47 @@ def _attempts(of: Submissions, one: Submission, followed: str) -> list[str]:
     return wrong
 
 
-def _over(of: Submissions, run: Run) -> float | None:
+def _run_failure_time(of: Submissions, run: Run) -> float | None:
     """Return the time at which one run of a supervised driver failed or lost its worker, or None if neither happened.
 
     Only these two events justify a relaunch of the driver.
     """
-    hit = [cut.begin for cut in of.cuts if cut.host == run.host and of.was_hit(run)]
+    hit = [cut.begin for cut in of.cuts if cut.host == run.host and of.had_fault_during_run(run)]
     over: float | None = min(hit, default=None) if run.failed is None else run.failed
     return over
 
 
-def supervised_attempts(facts: Facts) -> Check:
+def check_supervised_driver_restarts(facts: Facts) -> Check:
     """Check that the supervised driver was restarted when its worker was lost, ran one attempt at a time, and succeeded once."""
-    of = _part(facts, SUPERVISED)
-    tries = [run for one in of.acknowledged for run in of.runs.get(one.key, [])]
+    of = _submissions_in_category(facts, SUPERVISED)
+    tries = [run for one in of.acknowledged_submissions for run in of.runs.get(one.key, [])]
     text = f"errors in {len(tries)} attempts of a supervised driver"
     if len(tries) < 2:
-        return equal("supervised_attempts", text, None, 0, "", f"{len(tries)} attempts were recorded, at least two are needed")
-    if not any(of.was_cut(run) for run in tries):
-        return equal("supervised_attempts", text, None, 0, "", "no attempt was interrupted by the loss of its worker")
+        return check_equal("supervised_attempts", text, None, 0, "", f"{len(tries)} attempts were recorded, at least two are needed")
+    if not any(of.was_run_killed_by_fault(run) for run in tries):
+        return check_equal("supervised_attempts", text, None, 0, "", "no attempt was interrupted by the loss of its worker")
     states = facts.recorded.work.states
-    wrong = [what for one in of.acknowledged for what in _attempts(of, one, states.get(str(one.driver), "not listed"))]
-    return equal("supervised_attempts", text, len(wrong), 0, "", "; ".join(wrong))
+    wrong = [
+        what
+        for one in of.acknowledged_submissions
+        for what in _supervised_attempt_problems(of, one, states.get(str(one.driver), "not listed"))
+    ]
+    return check_equal("supervised_attempts", text, len(wrong), 0, "", "; ".join(wrong))
 
 
-def queued_kept(facts: Facts) -> Check:
+def check_queued_drivers_survived(facts: Facts) -> Check:
     """Check that every driver that was queued when the leader died kept its queue position, and ran once when capacity became free."""
-    of, work = _part(facts, QUEUED), facts.recorded.work
+    of, work = _submissions_in_category(facts, QUEUED), facts.recorded.work
     text = f"queued drivers that were lost, ran twice or out of order, of {len(of.made)}"
     offset = facts.recorded.course.wall_offset
-    if len(of.acknowledged) < QUEUED_LEAST or work.released is None or offset is None:
-        why = f"{len(of.acknowledged)} drivers were queued" + ("" if work.released is not None else ", and capacity was never freed")
-        return equal("queued_kept", text, None, 0, "", why)
+    if len(of.acknowledged_submissions) < QUEUED_LEAST or work.released is None or offset is None:
+        why = f"{len(of.acknowledged_submissions)} drivers were queued" + (
+            "" if work.released is not None else ", and capacity was never freed"
+        )
+        return check_equal("queued_kept", text, None, 0, "", why)
     wrong, latest = [], 0.0
-    for one in of.acknowledged:
-        runs, driver = of.runs.get(one.key, []), of.driver(one)
+    for one in of.acknowledged_submissions:
+        runs, driver = of.runs.get(one.key, []), of.find_driver(one)
         state = driver.state if driver else work.states.get(str(one.driver), "not listed")
         if state != "FINISHED":
             wrong.append(f"{one.key} {state}")
@@ -182,4 +200,4 @@ def queued_kept(facts: Facts) -> Check:
         elif runs[0].begin < latest:
             wrong.append(f"{one.key} ran out of order")
         latest = max([latest, *(run.begin for run in runs)])
-    return equal("queued_kept", text, len(wrong), 0, "", some_names(wrong))
+    return check_equal("queued_kept", text, len(wrong), 0, "", join_first_names(wrong))

@@ -32,79 +32,91 @@ MASTER, WORKER, ZOOKEEPER = "master", "worker", "zookeeper"
 CALLED = {MASTER: "master", WORKER: "worker", ZOOKEEPER: "ZooKeeper server"}
 
 
-def shell(script: str, *values: str) -> Command:
+def shell_command(script: str, *values: str) -> Command:
     """Return a command that runs a shell script with `values` as $1, $2 and so on."""
     return ("/bin/sh", "-c", script, "drill", *values)
 
 
-def name_of(fault: str, host: str) -> str:
+def fault_name(fault: str, host: str) -> str:
     """Return the name of a fault on a host: at most 64 lower-case letters, digits, underscores and hyphens."""
     return f"{fault}-{re.sub(r'[^a-z0-9_-]', '-', host.lower())}"[:64]
 
 
-def undo(fault: Fault, what: str = "") -> Undo:
+def build_rollback_step(fault: Fault, what: str = "") -> Undo:
     """Return the step that rolls back a fault."""
     return Undo(fault.name, fault.host, what, fault.where)
 
 
-def _kill(unit: str, whom: str = "main", signal: str = "KILL") -> Command:
+def _kill_unit_command(unit: str, whom: str = "main", signal: str = "KILL") -> Command:
     return ("systemctl", "kill", f"--signal={signal}", f"--kill-who={whom}", unit)
 
 
-def _start(unit: str) -> Command:
+def _start_unit_command(unit: str) -> Command:
     """Return a command that starts a unit if it is installed. The unit is missing if the drill moved the master to another host."""
-    return shell('[ "$(systemctl show --property=LoadState --value "$1")" = loaded ] || exit 0; exec systemctl start "$1"', unit)
+    return shell_command('[ "$(systemctl show --property=LoadState --value "$1")" = loaded ] || exit 0; exec systemctl start "$1"', unit)
 
 
 # --- Process faults ---
 
 
-def kill(scene: Scene, part: str, host: str, what: str = "") -> Fault:
+def build_kill_fault(scene: Scene, part: str, host: str, what: str = "") -> Fault:
     """Return a fault that sends SIGKILL to a unit's main process. systemd restarts the unit."""
-    unit = scene.unit(part)
-    return Fault(name_of(f"kill-{part}", host), host, what or f"SIGKILL of the {CALLED[part]}", (_kill(unit),), (_start(unit),), unit=unit)
-
-
-def _systemctl(verb: str, scene: Scene, part: str, host: str, what: str) -> Fault:
-    unit = scene.unit(part)
-    command = ("systemctl", verb, unit)
+    unit = scene.systemd_unit_name(part)
     return Fault(
-        name_of(f"{verb}-{part}", host), host, what or f"systemctl {verb} of the {CALLED[part]}", (command,), (_start(unit),), unit=unit
+        fault_name(f"kill-{part}", host),
+        host,
+        what or f"SIGKILL of the {CALLED[part]}",
+        (_kill_unit_command(unit),),
+        (_start_unit_command(unit),),
+        unit=unit,
     )
 
 
-def stop(scene: Scene, part: str, host: str, what: str = "") -> Fault:
+def _build_systemctl_fault(verb: str, scene: Scene, part: str, host: str, what: str) -> Fault:
+    unit = scene.systemd_unit_name(part)
+    command = ("systemctl", verb, unit)
+    return Fault(
+        fault_name(f"{verb}-{part}", host),
+        host,
+        what or f"systemctl {verb} of the {CALLED[part]}",
+        (command,),
+        (_start_unit_command(unit),),
+        unit=unit,
+    )
+
+
+def build_stop_fault(scene: Scene, part: str, host: str, what: str = "") -> Fault:
     """Return a fault that stops a unit with systemctl."""
-    return _systemctl("stop", scene, part, host, what)
+    return _build_systemctl_fault("stop", scene, part, host, what)
 
 
-def restart(scene: Scene, part: str, host: str, what: str = "") -> Fault:
+def build_restart_fault(scene: Scene, part: str, host: str, what: str = "") -> Fault:
     """Return a fault that restarts a unit and waits until it is up. A leading master passes leadership to a standby before it stops."""
-    return _systemctl("restart", scene, part, host, what)
+    return _build_systemctl_fault("restart", scene, part, host, what)
 
 
-def _drop_in(unit: str, *settings: str) -> list[Command]:
+def _add_drop_in_commands(unit: str, *settings: str) -> list[Command]:
     script = 'umask 022; mkdir -p -- "$1" && f=$1/$2 && shift 2 && printf "%s\\n" "[Service]" "$@" >"$f"'
-    return [shell(script, f"/run/systemd/system/{unit}.d", DROP_IN, *settings), ("systemctl", "daemon-reload")]
+    return [shell_command(script, f"/run/systemd/system/{unit}.d", DROP_IN, *settings), ("systemctl", "daemon-reload")]
 
 
-def _no_drop_in(unit: str) -> list[Command]:
+def _remove_drop_in_commands(unit: str) -> list[Command]:
     script = 'rm -f -- "$1/$2"; rmdir -- "$1" 2>/dev/null || :'
-    return [shell(script, f"/run/systemd/system/{unit}.d", DROP_IN), ("systemctl", "daemon-reload")]
+    return [shell_command(script, f"/run/systemd/system/{unit}.d", DROP_IN), ("systemctl", "daemon-reload")]
 
 
-def hold_down(scene: Scene, part: str, host: str, whom: str = "main", what: str = "", after_s: int = 0) -> Fault:
+def build_kill_and_keep_down_fault(scene: Scene, part: str, host: str, whom: str = "main", what: str = "", after_s: int = 0) -> Fault:
     """Return a fault that kills a unit's main process, or all its processes, and disables automatic restarts until the rollback."""
-    unit = scene.unit(part)
+    unit = scene.systemd_unit_name(part)
     killed = "all processes of the" if whom == "all" else "the"
     return Fault(
-        name_of(f"down-{part}", host),
+        fault_name(f"down-{part}", host),
         host,
         what or f"SIGKILL of {killed} {CALLED[part]}, which is kept down",
-        (*_drop_in(unit, "Restart=no"), _kill(unit, whom)),
+        (*_add_drop_in_commands(unit, "Restart=no"), _kill_unit_command(unit, whom)),
         # These are the rollback commands. daemon-reload is slow and would add to the measured recovery time, so start the unit first. If
         # that start fails, the last command starts the unit again after the reload.
-        (shell('systemctl start "$1" || :', unit), *_no_drop_in(unit), _start(unit)),
+        (shell_command('systemctl start "$1" || :', unit), *_remove_drop_in_commands(unit), _start_unit_command(unit)),
         unit=unit,
         after_s=after_s,
     )
@@ -118,15 +130,15 @@ for directory do rm -rf -- "$directory/version-2"; done
 """
 
 
-def lose_data(scene: Scene, host: str) -> Fault:
+def build_zookeeper_data_loss_fault(scene: Scene, host: str) -> Fault:
     """Return a fault that kills a ZooKeeper server and permanently deletes its data. The rollback starts the empty server."""
-    down = hold_down(scene, ZOOKEEPER, host, after_s=SOON_S)
+    down = build_kill_and_keep_down_fault(scene, ZOOKEEPER, host, after_s=SOON_S)
     directories = tuple(str(one) for one in scene.settings["zookeeper_directories"])
     return replace(
         down,
-        name=name_of("lost-data", host),
+        name=fault_name("lost-data", host),
         what=f"SIGKILL of the ZooKeeper server on {host}, which is kept down and loses its data",
-        inject=(*down.inject, shell(_EMPTY, down.unit, *directories)),
+        inject=(*down.inject, shell_command(_EMPTY, down.unit, *directories)),
     )
 
 
@@ -152,25 +164,25 @@ if int(shown or 0):
 """
 
 
-def _watchdog(scene: Scene, unit: str, seconds: float) -> Command:
-    return (*scene.python, "-I", "-c", _WATCHDOG, unit, str(int(seconds * 1_000_000)))
+def _set_watchdog_command(scene: Scene, unit: str, seconds: float) -> Command:
+    return (*scene.python_command, "-I", "-c", _WATCHDOG, unit, str(int(seconds * 1_000_000)))
 
 
-def hang(scene: Scene, part: str, host: str, watched: bool = True, what: str = "", whom: str = "main") -> Fault:
+def build_hang_fault(scene: Scene, part: str, host: str, watched: bool = True, what: str = "", whom: str = "main") -> Fault:
     """Return a fault that sends SIGSTOP to a unit's main process, or all its processes. `watched=False` disables the watchdog first."""
-    unit = scene.unit(part)
+    unit = scene.systemd_unit_name(part)
     seconds = float(scene.settings.get("watchdog_s", 0))
     switch = seconds > 0 and not watched
     return Fault(
-        name_of(f"hang-{part}", host),
+        fault_name(f"hang-{part}", host),
         host,
         what or f"SIGSTOP of the {CALLED[part]}",
-        (*((_watchdog(scene, unit, 0),) if switch else ()), _kill(unit, whom, "STOP")),
+        (*((_set_watchdog_command(scene, unit, 0),) if switch else ()), _kill_unit_command(unit, whom, "STOP")),
         # SIGCONT fails if the unit has exited in the meantime, so that error is ignored.
         (
-            *((_watchdog(scene, unit, seconds),) if switch else ()),
-            shell('systemctl kill --signal=CONT "--kill-who=$2" "$1" 2>/dev/null || :', unit, whom),
-            _start(unit),
+            *((_set_watchdog_command(scene, unit, seconds),) if switch else ()),
+            shell_command('systemctl kill --signal=CONT "--kill-who=$2" "$1" 2>/dev/null || :', unit, whom),
+            _start_unit_command(unit),
         ),
         unit=unit,
     )
@@ -190,10 +202,10 @@ done
 """
 
 
-def slow_down(scene: Scene, part: str, host: str, stopped_s: float, awake_s: float) -> Fault:
+def build_slowdown_fault(scene: Scene, part: str, host: str, stopped_s: float, awake_s: float) -> Fault:
     """Return a fault that slows a unit down, using a transient unit that repeatedly pauses and resumes the main process."""
-    unit = scene.unit(part)
-    fault = name_of(f"slow-{part}", host)
+    unit = scene.systemd_unit_name(part)
+    fault = fault_name(f"slow-{part}", host)
     own = f"{FAULT_UNITS}{fault}.service"
     run = ("systemd-run", "--collect", "--quiet", f"--unit={own}", "--property=RuntimeMaxSec=900", "--property=TimeoutStopSec=10")
     share = round(100 * awake_s / (stopped_s + awake_s))
@@ -201,10 +213,12 @@ def slow_down(scene: Scene, part: str, host: str, stopped_s: float, awake_s: flo
         fault,
         host,
         f"the {CALLED[part]} runs only {share} % of the time, with pauses of {stopped_s:g} s",
-        ((*run, *shell(_THROTTLE, unit, f"{stopped_s:g}", f"{awake_s:g}")),),
+        ((*run, *shell_command(_THROTTLE, unit, f"{stopped_s:g}", f"{awake_s:g}")),),
         (
-            shell('systemctl stop "$1" 2>/dev/null || :; systemctl kill --signal=CONT --kill-who=main "$2" 2>/dev/null || :', own, unit),
-            _start(unit),
+            shell_command(
+                'systemctl stop "$1" 2>/dev/null || :; systemctl kill --signal=CONT --kill-who=main "$2" 2>/dev/null || :', own, unit
+            ),
+            _start_unit_command(unit),
         ),
         unit=unit,
     )
@@ -215,10 +229,10 @@ def slow_down(scene: Scene, part: str, host: str, stopped_s: float, awake_s: flo
 #: Deleting a missing table is an error, so add the table first in the same transaction.
 _NO_TABLE = f"add table {TABLE}; delete table {TABLE}"
 #: Removes the drill's nftables rules. If nft is unusable on this host, no rules can have been added, so the command exits with 0.
-_REMOVE_RULES = shell('nft list tables >/dev/null 2>&1 || exit 0; exec nft "$1"', _NO_TABLE)
+_REMOVE_RULES = shell_command('nft list tables >/dev/null 2>&1 || exit 0; exec nft "$1"', _NO_TABLE)
 
 
-def _ruleset(incoming: Sequence[str], outgoing: Sequence[str]) -> str:
+def _nftables_ruleset(incoming: Sequence[str], outgoing: Sequence[str]) -> str:
     """Return an nftables table with the given input and output rules. Its priority makes it run before the host's filter tables."""
     chains = []
     for hook, rules in (("input", incoming), ("output", outgoing)):
@@ -227,7 +241,7 @@ def _ruleset(incoming: Sequence[str], outgoing: Sequence[str]) -> str:
     return "\n".join((f"add table {TABLE}", f"delete table {TABLE}", f"table {TABLE} {{", *chains, "}"))
 
 
-def _address(scene: Scene, host: str) -> str:
+def _require_ip_address(scene: Scene, host: str) -> str:
     """Return a host's IP address. Raise Refusal for a host name, because the value is inserted into nftables rules."""
     try:
         return str(ipaddress.ip_address(scene.addresses.get(host, "")))
@@ -236,41 +250,43 @@ def _address(scene: Scene, host: str) -> str:
         raise Refusal(f"the address of {host} {problem}; a partition needs an IP address: set cluster_ip") from None
 
 
-def _one_of(ports: Sequence[int]) -> str:
+def _format_nftables_ports(ports: Sequence[int]) -> str:
     """Format one port or a set of ports for nftables."""
     return str(ports[0]) if len(ports) == 1 else f"{{ {', '.join(map(str, ports))} }}"
 
 
-def partition(scene: Scene, host: str, with_server: bool) -> Fault:
+def build_network_partition_fault(scene: Scene, host: str, with_server: bool) -> Fault:
     """Return a fault that disconnects a host's master from ZooKeeper and from all other hosts. Raise Refusal if an address is unknown.
 
     If `with_server` is true, the ZooKeeper server on the same host is cut off together with the master, and the master can still reach it.
     If `with_server` is false, that server stays connected to the other servers, but the master cannot reach any ZooKeeper server,
     including the local server. SSH and the drill's status requests to the master are always allowed.
     """
-    addresses = {name: _address(scene, name) for name in {*scene.masters, *scene.workers, *scene.servers, *scene.addresses, scene.seat}}
+    addresses = {
+        name: _require_ip_address(scene, name) for name in {*scene.masters, *scene.workers, *scene.servers, *scene.addresses, scene.seat}
+    }
     others = sorted(one for name, one in addresses.items() if one != addresses[host])
     families = {"ip": [one for one in others if ":" not in one], "ip6": [one for one in others if ":" in one]}
     port = scene.settings["ports"]
     servers = [int(one) for one in port["zookeeper"]]
     seat = addresses[scene.seat]
     kind = "ip6" if ":" in seat else "ip"
-    ssh = _one_of(sorted({int(one) for one in scene.settings.get("ssh_ports", {}).get(host, ())} or {22}))
+    ssh = _format_nftables_ports(sorted({int(one) for one in scene.settings.get("ssh_ports", {}).get(host, ())} or {22}))
     # A master on the observer host must not reach the disconnected ZooKeeper server through the observer's exception.
     polled_servers = [] if with_server and scene.seat in scene.masters else servers
-    seen = _one_of([int(port["master_pages"][host]), *polled_servers])
+    seen = _format_nftables_ports([int(port["master_pages"][host]), *polled_servers])
     incoming = [f"tcp dport {ssh} accept", f"{kind} saddr {seat} tcp dport {seen} accept"]
     outgoing = [f"tcp sport {ssh} accept", f"{kind} daddr {seat} tcp sport {seen} accept"]
     if not with_server:
-        ensemble = _one_of([int(port["zookeeper_peer"]), int(port["zookeeper_election"])])
+        ensemble = _format_nftables_ports([int(port["zookeeper_peer"]), int(port["zookeeper_election"])])
         for rules, theirs, mine in ((incoming, "saddr", ("sport", "dport")), (outgoing, "daddr", ("dport", "sport"))):
             # Block this host's clients from every ZooKeeper server. The rules after this one keep the local ZooKeeper server connected to
             # the other servers and to clients on other hosts.
-            rules.append(f"tcp {mine[0]} {_one_of(servers)} drop")
+            rules.append(f"tcp {mine[0]} {_format_nftables_ports(servers)} drop")
             for family, known in families.items():
                 if known:
                     hosts = f"{family} {theirs} {{ {', '.join(known)} }}"
-                    rules += [f"{hosts} tcp {mine[1]} {_one_of(servers)} accept", f"{hosts} tcp dport {ensemble} accept"]
+                    rules += [f"{hosts} tcp {mine[1]} {_format_nftables_ports(servers)} accept", f"{hosts} tcp dport {ensemble} accept"]
                     rules.append(f"{hosts} tcp sport {ensemble} accept")
     for family, known in families.items():
         if known:
@@ -278,12 +294,12 @@ def partition(scene: Scene, host: str, with_server: bool) -> Fault:
             outgoing.append(f"{family} daddr {{ {', '.join(known)} }} drop")
     what = "the leading master's host, with its ZooKeeper server," if with_server else "the leading master"
     return Fault(
-        name_of("partition", host),
+        fault_name("partition", host),
         host,
         f"{what} is disconnected from the ensemble and from all other hosts",
-        (("nft", _ruleset(incoming, outgoing)),),
+        (("nft", _nftables_ruleset(incoming, outgoing)),),
         (_REMOVE_RULES,),
-        unit=scene.unit(MASTER),
+        unit=scene.systemd_unit_name(MASTER),
     )
 
 
@@ -324,21 +340,21 @@ exit "$failed"
 """
 
 
-def disk_full(scene: Scene, host: str) -> Fault:
+def build_disk_full_fault(scene: Scene, host: str) -> Fault:
     """Return a fault that leaves no free space in the directories that a master writes to.
 
     The fault mounts a full tmpfs over each directory. A running master is not affected until it restarts: its open files stay on the real
     disk, and in a container the new mounts are not visible to it. The rollback unmounts each tmpfs and restarts the master, so that the
     master writes to the real disk again.
     """
-    unit = scene.unit(MASTER)
+    unit = scene.systemd_unit_name(MASTER)
     directories = tuple(str(one) for one in scene.settings["master_directories"])
     return Fault(
-        name_of("disk-full", host),
+        fault_name("disk-full", host),
         host,
         f"no space left in {', '.join(directories)}",
-        (shell(_FULL, *directories),),
-        (shell(_UNMOUNT, unit, *directories), _start(unit)),
+        (shell_command(_FULL, *directories),),
+        (shell_command(_UNMOUNT, unit, *directories), _start_unit_command(unit)),
         unit=unit,
     )
 
@@ -346,14 +362,14 @@ def disk_full(scene: Scene, host: str) -> Fault:
 # --- Lab host faults ---
 
 
-def power_cut(host: str, what: str = "") -> Fault:
+def build_power_cut_fault(host: str, what: str = "") -> Fault:
     """Return a fault that simulates a power cut by killing the container that acts as `host`.
 
     Killing a container closes its connections with a TCP RST, which a real power cut does not. The fault therefore drops all packets first.
     """
-    silent = _ruleset(("drop",), ("drop",))
+    silent = _nftables_ruleset(("drop",), ("drop",))
     return Fault(
-        name_of("power-cut", host),
+        fault_name("power-cut", host),
         host,
         what or "the host loses power",
         (("podman", "exec", host, "nft", silent), ("podman", "kill", host)),
@@ -363,7 +379,7 @@ def power_cut(host: str, what: str = "") -> Fault:
     )
 
 
-def freeze(host: str) -> Fault:
+def build_host_freeze_fault(host: str) -> Fault:
     """Return a fault that pauses all processes on a lab host."""
-    thaw = shell('if [ "$(podman inspect --format "{{.State.Paused}}" "$1")" = true ]; then exec podman unpause "$1"; fi', host)
-    return Fault(name_of("freeze", host), host, "the host is frozen", (("podman", "pause", host),), (thaw,), where=LAB)
+    thaw = shell_command('if [ "$(podman inspect --format "{{.State.Paused}}" "$1")" = true ]; then exec podman unpause "$1"; fi', host)
+    return Fault(fault_name("freeze", host), host, "the host is frozen", (("podman", "pause", host),), (thaw,), where=LAB)

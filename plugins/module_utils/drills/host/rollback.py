@@ -31,14 +31,14 @@ class FaultError(Exception):
     """A fault or rollback is invalid or has failed."""
 
 
-def check_name(what: str, name: str) -> str:
+def validate_name(what: str, name: str) -> str:
     """Validate and return a fault or drill name, which is used in paths, unit names and shell scripts. Raises FaultError."""
     if not _NAME.fullmatch(name):
         raise FaultError(f"{what} {name[:80]!r} is invalid: use 1 to 64 of a-z, 0-9, _ and -, starting with a letter or digit")
     return name
 
 
-def check_commands(what: str, commands: Any) -> list[list[str]]:
+def validate_commands(what: str, commands: Any) -> list[list[str]]:
     """Validate commands and return them as argument lists, which no shell interprets. Raises FaultError."""
     if not isinstance(commands, list):
         raise FaultError(f"{what} is not a list of commands")
@@ -55,7 +55,7 @@ def check_commands(what: str, commands: Any) -> list[list[str]]:
     return checked
 
 
-def check_after(seconds: int) -> int:
+def validate_timer_delay(seconds: int) -> int:
     """Validate and return the delay of a rollback timer, in seconds. Raises FaultError."""
     if not 1 <= seconds <= AFTER_S_MAX:
         raise FaultError(f"after_s is {seconds}; it must be 1 to {AFTER_S_MAX}")
@@ -67,18 +67,18 @@ def script_name(fault: str) -> str:
     return f"undo-{fault}.sh"
 
 
-def fault_of(file_name: str) -> str | None:
+def fault_name_from_script(file_name: str) -> str | None:
     """Return the fault name in a rollback script's file name, or None for any other file."""
     found = _SCRIPT.fullmatch(file_name)
     return found[1] if found else None
 
 
-def undo_unit(fault: str) -> str:
+def rollback_unit_name(fault: str) -> str:
     """Return the name of a fault's rollback unit, without the .timer or .service suffix."""
     return UNDO_UNITS + fault
 
 
-def script(fault: str, drill: str, undo: Sequence[Sequence[str]], itself: str, journal: str) -> str:
+def build_rollback_script(fault: str, drill: str, undo: Sequence[Sequence[str]], itself: str, journal: str) -> str:
     """Return a rollback script. It runs every command even if one fails, and deletes itself only if all commands succeed.
 
     The script's argument says what triggered the rollback, and is written to the fault log (`journal`). With the arguments `after N`, the
@@ -132,7 +132,7 @@ def parse_journal(lines: Iterable[str]) -> list[dict[str, Any]]:
     return entries
 
 
-def since_healed(entries: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+def entries_since_last_cleanup(entries: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return the fault log entries that follow the last completed cleanup. They belong to a drill that is running or was interrupted."""
     last = max((number for number, entry in enumerate(entries) if entry["event"] == "healed"), default=-1)
     return list(entries[last + 1 :])
@@ -149,14 +149,18 @@ class FaultRecord:
     undone_s: float | None = None
     by: str = ""
 
-    def tell(self) -> str:
+    def describe_fault(self) -> str:
         """Describe the fault and its rollback in one sentence."""
         fault = f"drill {self.drill}: the fault {self.fault}"
-        subject = f"{fault} of {stamp(self.injected_s)}" if self.injected_s is not None else f"{fault}, armed at {stamp(self.armed_s)},"
+        subject = (
+            f"{fault} of {format_utc_time(self.injected_s)}"
+            if self.injected_s is not None
+            else f"{fault}, armed at {format_utc_time(self.armed_s)},"
+        )
         if self.undone_s is None:
             return f"{subject} was not rolled back"
         triggers = {TIMER: "the host's timer", DRILL: "the drill", NEXT_DRILL: "a later cleanup", HAND: "a user"}
-        return f"{subject} was rolled back by {triggers.get(self.by, self.by)} at {stamp(self.undone_s)}"
+        return f"{subject} was rolled back by {triggers.get(self.by, self.by)} at {format_utc_time(self.undone_s)}"
 
 
 def fault_records(entries: Iterable[dict[str, Any]]) -> list[FaultRecord]:
@@ -177,17 +181,17 @@ def fault_records(entries: Iterable[dict[str, Any]]) -> list[FaultRecord]:
     return records
 
 
-def interrupted_faults(entries: Sequence[dict[str, Any]], leftovers: bool) -> list[str]:
+def describe_interrupted_faults(entries: Sequence[dict[str, Any]], leftovers: bool) -> list[str]:
     """Describe each fault that the drill did not roll back as planned.
 
     If `leftovers` is true, a new drill is starting, and every fault since the last cleanup was left by an interrupted drill. Otherwise a
     drill is ending, and only the faults that the host's safety timer had to roll back are described.
     """
-    found = fault_records(since_healed(entries))
-    return [course.tell() for course in found if leftovers or course.by == TIMER]
+    found = fault_records(entries_since_last_cleanup(entries))
+    return [course.describe_fault() for course in found if leftovers or course.by == TIMER]
 
 
-def stamp(at: float) -> str:
+def format_utc_time(at: float) -> str:
     """Format a Unix timestamp in UTC."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(at))
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.commands import last_bytes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.commands import read_last_bytes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback import FaultError
 
 #: Only this many bytes are read from the end of the fault log. When the log grows to twice this size, the older part is deleted.
@@ -29,7 +29,7 @@ class Store:
         self.directory = Path(drill_directory.rstrip("/") + ".faults")
         self.journal = self.directory / "journal.jsonl"
 
-    def trusted(self) -> bool:
+    def verify_directory_if_present(self) -> bool:
         """Return whether the directory exists. Raise FaultError if another user could have modified its contents."""
         me = os.geteuid()
         if not os.path.lexists(self.directory):
@@ -44,11 +44,11 @@ class Store:
                 )
         return True
 
-    def make(self) -> None:
+    def create_directory(self) -> None:
         """Create the directory, accessible only to its owner."""
         self.directory.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
         self.directory.mkdir(mode=0o700, exist_ok=True)
-        self.trusted()
+        self.verify_directory_if_present()
         self.directory.chmod(0o700)
 
     def script_path(self, fault: str) -> Path:
@@ -56,7 +56,7 @@ class Store:
         name: str = rollback.script_name(fault)
         return self.directory / name
 
-    def write(self, fault: str, text: str) -> Path:
+    def write_script(self, fault: str, text: str) -> Path:
         """Write a rollback script atomically and durably, so that it survives a power loss."""
         path = self.script_path(fault)
         atomic_files.write(path, text.encode(), 0o700, durable=True)
@@ -65,34 +65,34 @@ class Store:
         os.close(folder)
         return path
 
-    def faults(self) -> list[str]:
+    def list_pending_faults(self) -> list[str]:
         """Return the faults that have a rollback script, newest first."""
         found = []
         for path in self.directory.glob("undo-*.sh"):
-            name = rollback.fault_of(path.name)
+            name = rollback.fault_name_from_script(path.name)
             if name and path.is_file() and not path.is_symlink():
                 found.append((path.stat().st_mtime_ns, name))
         return [name for _, name in sorted(found, reverse=True)]
 
-    def entries(self) -> list[dict[str, Any]]:
+    def read_journal(self) -> list[dict[str, Any]]:
         """Return the most recent journal entries."""
         try:
             with self.journal.open("rb") as file:
-                lines = last_bytes(file, JOURNAL_BYTES).decode("utf-8", "replace").splitlines()
+                lines = read_last_bytes(file, JOURNAL_BYTES).decode("utf-8", "replace").splitlines()
         except FileNotFoundError:
             return []
         entries: list[dict[str, Any]] = rollback.parse_journal(lines)
         return entries
 
-    def note(self, event: str, **more: Any) -> None:
+    def append_to_journal(self, event: str, **more: Any) -> None:
         """Append to the journal."""
         flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW
         with os.fdopen(os.open(self.journal, flags, 0o600), "a", encoding="utf-8") as file:
             file.write(rollback.journal_line(event, time.time(), **more))
 
-    def shorten(self) -> None:
+    def trim_journal(self) -> None:
         """Trim the journal to its last JOURNAL_BYTES if it has grown to twice that size."""
         if self.journal.stat().st_size > 2 * JOURNAL_BYTES:
             with self.journal.open("rb") as file:
-                kept = last_bytes(file, JOURNAL_BYTES).partition(b"\n")[2]
+                kept = read_last_bytes(file, JOURNAL_BYTES).partition(b"\n")[2]
             atomic_files.write(self.journal, kept, 0o600)

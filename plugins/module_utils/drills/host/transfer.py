@@ -21,7 +21,7 @@ class TransferError(Exception):
     """A host returned invalid or unexpected file data."""
 
 
-def pack(file: BinaryIO, limit: int) -> tuple[str, int, bool]:
+def compress_file(file: BinaryIO, limit: int) -> tuple[str, int, bool]:
     """Compress up to `limit` bytes of a file. Return the Base64 text, the number of bytes read, and whether the file was truncated."""
     packing, parts, left = zlib.compressobj(1), [], limit
     while left > 0 and (piece := file.read(min(PIECE_BYTES, left))):
@@ -31,7 +31,7 @@ def pack(file: BinaryIO, limit: int) -> tuple[str, int, bool]:
     return base64.b64encode(b"".join([*parts, packing.flush()])).decode(), limit - left, longer
 
 
-def unpack(text: str) -> Iterator[bytes]:
+def decompress_chunks(text: str) -> Iterator[bytes]:
     """Yield the decompressed chunks of a packed file. Raise TransferError if it is invalid or larger than LIMIT_BYTES."""
     unpacking, size = zlib.decompressobj(), 0
     try:
@@ -49,14 +49,14 @@ def unpack(text: str) -> Iterator[bytes]:
         raise TransferError(f"a collected file cannot be unpacked: {error}") from None
 
 
-def checked_name(name: str) -> str:
+def validate_file_name(name: str) -> str:
     """Validate and return a file name. Raises TransferError."""
     if not _NAME.fullmatch(name):
         raise TransferError(f"{name[:80]!r} is not a valid name for a collected file")
     return name
 
 
-def requested_files(sent: Any, wanted: Collection[str]) -> dict[str, Any]:
+def validate_received_files(sent: Any, wanted: Collection[str]) -> dict[str, Any]:
     """Return the files that a host sent, by name. Raise TransferError if a name is not in `wanted`.
 
     The files of all hosts are written to one directory, so an unexpected name could overwrite another host's file.
@@ -64,6 +64,6 @@ def requested_files(sent: Any, wanted: Collection[str]) -> dict[str, Any]:
     if not isinstance(sent, Mapping):
         raise TransferError("the host's result is not a mapping of files")
     for name in sent:
-        if checked_name(str(name)) not in wanted:
+        if validate_file_name(str(name)) not in wanted:
             raise TransferError(f"the host sent {str(name)!r}, which was not requested")
     return dict(sent)

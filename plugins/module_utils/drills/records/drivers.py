@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import Driver, Submission, parse_submissions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parsed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import convert_json_lines
 
 #: The categories of drivers that the drill's script work.py submits: drivers that fill the workers, drivers that must wait in the queue, a
 #: supervised driver, and drivers submitted while there is no leader.
@@ -30,7 +30,7 @@ class Work:
     released: float | None = None
 
     @property
-    def keys(self) -> set[str]:
+    def submission_keys(self) -> set[str]:
         """The keys of all submissions."""
         return {one.key for made in self.parts.values() for one in made}
 
@@ -48,42 +48,42 @@ class WordCount:
     sessions: frozenset[str] = frozenset()
 
 
-def parse_followed_drivers(*files: Iterable[str]) -> dict[str, Driver]:
+def parse_recorded_driver_states(*files: Iterable[str]) -> dict[str, Driver]:
     """Return the driver states that the submitter recorded for the Apache daemons, by driver ID. Raises HistoryError."""
     found: dict[str, Driver] = {}
 
-    def read(entry: dict[str, Any]) -> None:
+    def record_driver_state(entry: dict[str, Any]) -> None:
         if entry.get("kind") == "driver":
             found[str(entry["driver"])] = Driver(str(entry["state"]), worker=str(entry.get("worker") or ""))
 
     for lines in files:
-        parsed(read, lines, "submitter's file")
+        convert_json_lines(record_driver_state, lines, "submitter's file")
     return found
 
 
-def parse_work(lines: Iterable[str]) -> Work:
+def parse_work_script_output(lines: Iterable[str]) -> Work:
     """Parse the output of work.py. Raises HistoryError."""
     work, text = Work(), list(lines)
 
-    def read(entry: dict[str, Any]) -> None:
+    def apply_work_entry(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "ended":
             work.states.update({str(driver): str(state) for driver, state in entry["states"].items()})
         elif kind == "release" and work.released is None:
             work.released = float(entry["begin"])
 
-    parsed(read, text, "work file")
+    convert_json_lines(apply_work_entry, text, "work file")
     for one in parse_submissions(text):
         work.parts.setdefault(one.key.rpartition("-")[0].rpartition("-")[2], []).append(one)
     return work
 
 
-def parse_directory(lines: Iterable[str]) -> frozenset[str]:
+def parse_directory_listing(lines: Iterable[str]) -> frozenset[str]:
     """Return the names of files in a recovery directory. Raises HistoryError."""
-    return frozenset(parsed(_file, lines, "directory listing"))
+    return frozenset(convert_json_lines(_parse_file_name, lines, "directory listing"))
 
 
-def _file(entry: Mapping[str, Any]) -> str | None:
+def _parse_file_name(entry: Mapping[str, Any]) -> str | None:
     return str(entry["name"]) if entry.get("kind") == "file" else None
 
 
@@ -92,7 +92,7 @@ def parse_wordcount(lines: Iterable[str]) -> WordCount | None:
     found: dict[str, Any] = {}
     sessions: set[str] = set()
 
-    def read(entry: dict[str, Any]) -> None:
+    def apply_wordcount_entry(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind in ("counting", "wordcount"):
             sessions.update(f"{name} {entry[name]}" for name in ("session", "app") if entry.get(name))
@@ -103,5 +103,5 @@ def parse_wordcount(lines: Iterable[str]) -> WordCount | None:
         elif kind == "lost":
             found.update(error=str(entry["error"]))
 
-    parsed(read, lines, "word count's file")
+    convert_json_lines(apply_wordcount_entry, lines, "word count's file")
     return WordCount(**found, sessions=frozenset(sessions)) if found else None

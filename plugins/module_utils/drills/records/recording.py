@@ -9,13 +9,17 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import (
     WordCount,
     Work,
-    parse_directory,
-    parse_followed_drivers,
+    parse_directory_listing,
+    parse_recorded_driver_states,
     parse_wordcount,
-    parse_work,
+    parse_work_script_output,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.shells import Session, parse_session
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.steps import DrillRecord, clock_offset, parse_steps
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.steps import (
+    DrillRecord,
+    parse_start_and_clock_offset,
+    parse_steps,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Driver,
     Run,
@@ -27,8 +31,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import (
     History,
     Load,
-    parse_history,
-    parse_load,
+    parse_poll_history,
+    parse_test_application_log,
 )
 
 Files = Mapping[str, Sequence[str]]
@@ -58,55 +62,57 @@ class Recorded:
     newcomer_begun: float | None = None
 
 
-def parse(plan: Mapping[str, Any], files: Files, before: Mapping[str, Any] | None = None) -> Recorded:
+def parse_recording(plan: Mapping[str, Any], files: Files, before: Mapping[str, Any] | None = None) -> Recorded:
     """Parse the recorded files. `files` has the lines of each file by name, and a missing file counts as empty. Raises HistoryError.
 
     The test applications may keep running across several drills, so their files can contain records of earlier drills. Records are dropped
     if they predate the start of this drill or the start of its polling.
     """
 
-    def lines(name: str) -> Sequence[str]:
+    def file_lines(name: str) -> Sequence[str]:
         return files.get(name, ())
 
-    workers = _names(plan.get("workers"))
-    seen = clock_offset(lines("observer.jsonl"), "observer's file")
-    course = parse_steps(lines("steps.jsonl"))
+    workers = _to_string_list(plan.get("workers"))
+    seen = parse_start_and_clock_offset(file_lines("observer.jsonl"), "observer's file")
+    course = parse_steps(file_lines("steps.jsonl"))
     if course.wall_offset is None and seen is not None:
         course.wall_offset = seen[1]
     begin = max((at for at in (seen and seen[0], course.begin) if at is not None), default=None)
     ran = {name[len("ran-") : -len(".jsonl")]: text for name, text in files.items() if name.startswith("ran-") and name.endswith(".jsonl")}
     key = str(plan.get("key", ""))
-    drivers = parse_drivers("\n".join(lines("drivers.json")))
-    followed = parse_followed_drivers(lines("submissions.jsonl"), lines("new-submission.jsonl"))
-    new = parse_submissions(lines("new-submission.jsonl"))
-    newcomer = clock_offset(lines("newcomer.jsonl"), "newcomer's file")
+    drivers = parse_drivers("\n".join(file_lines("drivers.json")))
+    followed = parse_recorded_driver_states(file_lines("submissions.jsonl"), file_lines("new-submission.jsonl"))
+    new = parse_submissions(file_lines("new-submission.jsonl"))
+    newcomer = parse_start_and_clock_offset(file_lines("newcomer.jsonl"), "newcomer's file")
     recorded = Recorded(
-        history=parse_history(lines("observer.jsonl"), _names(plan.get("masters")), _names(plan.get("servers"))),
+        history=parse_poll_history(
+            file_lines("observer.jsonl"), _to_string_list(plan.get("masters")), _to_string_list(plan.get("servers"))
+        ),
         course=course,
-        load=parse_load(lines("load.jsonl")),
-        newcomer=parse_load(lines("newcomer.jsonl")),
-        shells={name: parse_session(lines(f"shell-{name}.jsonl")) for name in _names(plan.get("shells"))},
-        submissions=parse_submissions(lines("submissions.jsonl"), lines("new-submission.jsonl")),
+        load=parse_test_application_log(file_lines("load.jsonl")),
+        newcomer=parse_test_application_log(file_lines("newcomer.jsonl")),
+        shells={name: parse_session(file_lines(f"shell-{name}.jsonl")) for name in _to_string_list(plan.get("shells"))},
+        submissions=parse_submissions(file_lines("submissions.jsonl"), file_lines("new-submission.jsonl")),
         new_submission=new[0] if new else None,
         runs=parse_runs(ran, key, workers),
         drivers={**(drivers or {}), **followed} if followed or drivers is not None else None,
-        work=parse_work(lines("work.jsonl")),
-        wordcount=parse_wordcount(lines("wordcount.jsonl")),
-        directory={when: parse_directory(lines(f"directory-{when}.jsonl")) for when in ("before", "after")},
+        work=parse_work_script_output(file_lines("work.jsonl")),
+        wordcount=parse_wordcount(file_lines("wordcount.jsonl")),
+        directory={when: parse_directory_listing(file_lines(f"directory-{when}.jsonl")) for when in ("before", "after")},
         before=before or {},
         begin=begin,
         newcomer_begun=newcomer and newcomer[0],
     )
-    return recorded if begin is None else _since(recorded, begin)
+    return recorded if begin is None else _drop_earlier_records(recorded, begin)
 
 
-def _since(recorded: Recorded, begin: float) -> Recorded:
-    recorded.history = recorded.history.since(begin)
+def _drop_earlier_records(recorded: Recorded, begin: float) -> Recorded:
+    recorded.history = recorded.history.slice_from_time(begin)
     recorded.load.jobs = [job for job in recorded.load.jobs if job.begin >= begin]
-    recorded.shells = {name: session.since(begin) for name, session in recorded.shells.items()}
+    recorded.shells = {name: session.without_earlier_commands(begin) for name, session in recorded.shells.items()}
     recorded.submissions = [one for one in recorded.submissions if one.begin >= begin]
     return recorded
 
 
-def _names(value: Any) -> list[str]:
+def _to_string_list(value: Any) -> list[str]:
     return [str(name) for name in value] if isinstance(value, list | tuple) else []

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parsed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import convert_json_lines
 
 
 @dataclass(frozen=True)
@@ -31,24 +31,24 @@ class Session:
     answers: list[Answer] = field(default_factory=list)
     lost: str = ""
 
-    def failures(self) -> list[str]:
+    def failure_messages(self) -> list[str]:
         """Return the errors of failed commands or, if there are none, the reason why the session was lost."""
         return [str(answer.error) for answer in self.answers if not answer.ok] or ([self.lost] if self.lost else [])
 
-    def before(self, at: float) -> list[Answer]:
+    def successful_commands_before(self, at: float) -> list[Answer]:
         """Return the successful commands that finished by `at`."""
         return [answer for answer in self.answers if answer.ok and answer.end <= at]
 
-    def after(self, at: float) -> list[Answer]:
+    def successful_commands_after(self, at: float) -> list[Answer]:
         """Return the successful commands that started after `at`."""
         return [answer for answer in self.answers if answer.ok and answer.begin > at]
 
-    def since(self, at: float) -> Session:
+    def without_earlier_commands(self, at: float) -> Session:
         """Return a copy of the session with only the commands that started at or after `at`."""
         return Session(self.prompt_s, self.ready, [answer for answer in self.answers if answer.begin >= at], self.lost)
 
 
-def _answer(entry: dict[str, Any]) -> Answer:
+def _parse_command_result(entry: dict[str, Any]) -> Answer:
     return Answer(
         float(entry["begin"]),
         float(entry["end"]),
@@ -64,7 +64,7 @@ def parse_session(lines: Iterable[str]) -> Session:
     """Parse the file of one spark-shell. Raises HistoryError."""
     session = Session()
 
-    def read(entry: dict[str, Any]) -> None:
+    def apply_session_entry(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "prompt":
             session.prompt_s = float(entry["seconds"])
@@ -73,7 +73,7 @@ def parse_session(lines: Iterable[str]) -> Session:
         elif kind == "lost":
             session.lost = str(entry["error"])
         elif kind == "answer":
-            session.answers.append(_answer(entry))
+            session.answers.append(_parse_command_result(entry))
 
-    parsed(read, lines, "shell's file")
+    convert_json_lines(apply_session_entry, lines, "shell's file")
     return session

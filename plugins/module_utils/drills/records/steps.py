@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parsed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, convert_json_lines
 
 
 @dataclass(frozen=True)
@@ -58,27 +58,27 @@ class DrillRecord:
     healed: list[HealingRecord] = field(default_factory=list)
 
     @property
-    def faults(self) -> list[StepRecord]:
+    def injected_faults(self) -> list[StepRecord]:
         """The faults that were successfully injected, in order."""
         return [step for step in self.steps if step.do == "fault" and step.ok and step.hit]
 
     @property
-    def spared(self) -> list[StepRecord]:
+    def skipped_faults(self) -> list[StepRecord]:
         """The faults that were skipped because their target was not on the host."""
         return [step for step in self.steps if step.do == "fault" and step.ok and not step.hit]
 
     @property
-    def undone(self) -> list[StepRecord]:
+    def successful_rollbacks(self) -> list[StepRecord]:
         """The successful rollback steps in order, excluding those of skipped faults."""
-        spared = {(step.name, step.host) for step in self.spared}
+        spared = {(step.name, step.host) for step in self.skipped_faults}
         return [step for step in self.steps if step.do == "undo" and step.ok and (step.name, step.host) not in spared]
 
     @property
-    def end(self) -> float | None:
+    def last_step_end_time(self) -> float | None:
         """When the last step ended."""
         return max((step.end for step in self.steps), default=None)
 
-    def moment(self, step: StepRecord) -> float:
+    def step_effect_time(self, step: StepRecord) -> float:
         """Return when a step took effect.
 
         The target host records this time with its own clock, which may be skewed, so the value is clamped to the step's `begin` and `end`.
@@ -88,16 +88,16 @@ class DrillRecord:
             return step.begin
         return min(max(step.at - self.wall_offset, step.begin), step.end)
 
-    def undone_at(self, step: StepRecord) -> float:
+    def rollback_time(self, step: StepRecord) -> float:
         """Return when a rollback began on its host, or the end of the step if that time was not recorded."""
-        return step.end if step.at is None else self.moment(step)
+        return step.end if step.at is None else self.step_effect_time(step)
 
     def rollback_step(self, fault: StepRecord) -> StepRecord | None:
         """Return the step that rolled back a fault, or None."""
-        found = (step for step in self.undone if (step.name, step.host) == (fault.name, fault.host) and step.end >= fault.end)
+        found = (step for step in self.successful_rollbacks if (step.name, step.host) == (fault.name, fault.host) and step.end >= fault.end)
         return next(found, None)
 
-    def undone_by(self, fault: StepRecord) -> str | None:
+    def rollback_trigger(self, fault: StepRecord) -> str | None:
         """Return what rolled back a fault: "drill" (a step), "timer", "healing" (the final cleanup) or None."""
         if self.rollback_step(fault):
             return "drill"
@@ -107,7 +107,7 @@ class DrillRecord:
         return "healing" if any(fault.name in one.healed for one in healings) else None
 
 
-def _step(entry: Mapping[str, Any]) -> StepRecord:
+def _parse_step_record(entry: Mapping[str, Any]) -> StepRecord:
     at, pid = entry.get("at"), entry.get("pid")
     return StepRecord(
         str(entry["do"]),
@@ -129,32 +129,32 @@ def parse_steps(lines: Iterable[str]) -> DrillRecord:
     """Parse steps.jsonl. Raises HistoryError."""
     course = DrillRecord()
 
-    def read(entry: dict[str, Any]) -> None:
+    def apply_step_entry(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "begin":
             course.begin = float(entry["monotonic"])
             course.wall_offset = float(entry["wall"]) - course.begin
         elif kind == "step":
-            course.steps.append(_step(entry))
+            course.steps.append(_parse_step_record(entry))
         elif kind == "healed":
             names, interrupted = (tuple(map(str, entry.get(name) or ())) for name in ("healed", "interrupted"))
             course.healed.append(HealingRecord(str(entry["host"]), tuple(map(str, entry["left"])), names, interrupted))
 
-    parsed(read, lines, "steps' file")
+    convert_json_lines(apply_step_entry, lines, "steps' file")
     return course
 
 
-def clock_offset(lines: Iterable[str], what: str) -> tuple[float, float] | None:
+def parse_start_and_clock_offset(lines: Iterable[str], what: str) -> tuple[float, float] | None:
     """Return a file's start time and its wall clock minus its monotonic clock, or None if its first line lacks them."""
     found: list[tuple[float, float]] = []
 
-    def read(entry: dict[str, Any]) -> None:
+    def record_clock_offset(entry: dict[str, Any]) -> None:
         if entry.get("kind") in ("begin", "start") and "wall" in entry and not found:
             found.append((float(entry["monotonic"]), float(entry["wall"]) - float(entry["monotonic"])))
 
     first = next(iter(lines), None)
     try:
-        parsed(read, [] if first is None else [first], what)
+        convert_json_lines(record_clock_offset, [] if first is None else [first], what)
     except HistoryError:
         return None
     return found[0] if found else None

@@ -14,7 +14,7 @@ from functools import cached_property
 from statistics import median
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parsed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import convert_json_lines
 
 #: The terminal states of a driver.
 FINAL = frozenset({"FINISHED", "KILLED", "FAILED", "ERROR"})
@@ -110,80 +110,84 @@ class Submissions:
     runs_s: float = RUNS_S
 
     @cached_property
-    def lasts_s(self) -> float:
+    def expected_run_duration_s(self) -> float:
         """The expected duration of a command in seconds: the median of the completed runs, but at least `runs_s`."""
         ended = [run.end - run.begin for tries in self.runs.values() for run in tries if run.end is not None]
         return max(self.runs_s, median(ended) if ended else 0.0)
 
     @property
-    def acknowledged(self) -> list[Submission]:
+    def acknowledged_submissions(self) -> list[Submission]:
         """The submissions that a master accepted."""
         return [one for one in self.made if one.driver]
 
-    def driver(self, one: Submission) -> Driver | None:
+    def find_driver(self, one: Submission) -> Driver | None:
         """Return the cluster's entry for a submission, or None."""
         return (self.drivers or {}).get(str(one.driver))
 
-    def ended(self, key: str) -> bool:
+    def has_completed_run(self, key: str) -> bool:
         """Return whether any run of a submission completed."""
         return any(run.end is not None for run in self.runs.get(key, ()))
 
-    def was_cut(self, run: Run) -> bool:
+    def was_run_killed_by_fault(self, run: Run) -> bool:
         """Return whether a fault killed this execution of a command: no end was recorded, and the host had a fault at that time."""
-        return run.end is None and run.failed is None and self.was_hit(run)
+        return run.end is None and run.failed is None and self.had_fault_during_run(run)
 
-    def was_hit(self, run: Run) -> bool:
+    def had_fault_during_run(self, run: Run) -> bool:
         """Return whether the run's host had a fault while the run may have been active."""
-        over = run.begin + self.lasts_s if run.end is None else run.end
+        over = run.begin + self.expected_run_duration_s if run.end is None else run.end
         return any(cut.begin <= over + SLACK_S and cut.end >= run.begin - SLACK_S for cut in self.cuts if cut.host == run.host)
 
-    def _cut_exiting(self, one: Submission) -> bool:
+    def _had_fault_during_exit(self, one: Submission) -> bool:
         """Return whether a fault hit the worker just as the submitted command was exiting. The worker may then have lost the exit code."""
         run = next(iter(self.runs.get(one.key, [])[-1:]), None)
         return run is not None and run.end is not None and any(c.host == run.host and abs(c.begin - run.end) <= EXITS_S for c in self.cuts)
 
-    def _cut_before_start(self, one: Submission) -> bool:
+    def _was_killed_before_start(self, one: Submission) -> bool:
         """Return whether a fault killed the driver before it recorded its start.
 
         Two conditions must hold. The leader reports that the driver ended unsuccessfully on a worker that had a fault. The driver was also
         submitted close to the time of that fault.
         """
-        driver = self.driver(one)
+        driver = self.find_driver(one)
         if driver is None or driver.state not in FINAL - {"FINISHED"}:
             return False
-        return any(f"-{name}-" in driver.worker and self._near(one, cut) for cut in self.cuts for name in (cut.host, cut.address))
+        return any(
+            f"-{name}-" in driver.worker and self._may_overlap_interruption(one, cut)
+            for cut in self.cuts
+            for name in (cut.host, cut.address)
+        )
 
-    def _near(self, one: Submission, cut: Interruption) -> bool:
+    def _may_overlap_interruption(self, one: Submission, cut: Interruption) -> bool:
         """Return whether a submission may have been launching during an interruption."""
         if self.wall_offset is None:
             return True
         begin, acknowledged = one.begin + self.wall_offset, one.end + self.wall_offset
         return cut.begin <= acknowledged + BEGINS_S + SLACK_S and cut.end >= begin - SLACK_S
 
-    def excused(self, one: Submission) -> bool:
+    def was_driver_killed_by_fault(self, one: Submission) -> bool:
         """Return whether an injected fault killed the submitted driver. Such a driver is not expected to complete."""
         tries = self.runs.get(one.key, [])
-        return self.was_cut(tries[-1]) if tries else self._cut_before_start(one)
+        return self.was_run_killed_by_fault(tries[-1]) if tries else self._was_killed_before_start(one)
 
-    def lost(self) -> list[str]:
+    def keys_that_never_ran(self) -> list[str]:
         """Return the keys of acknowledged submissions that never ran."""
-        return [one.key for one in self.acknowledged if not self.runs.get(one.key) and not self.excused(one)]
+        return [one.key for one in self.acknowledged_submissions if not self.runs.get(one.key) and not self.was_driver_killed_by_fault(one)]
 
-    def unfinished(self) -> list[str]:
+    def unfinished_keys(self) -> list[str]:
         """Return the keys of acknowledged submissions that started but did not finish.
 
         A submission is not returned if an injected fault killed its driver and the leader reports a terminal state for that driver.
         """
         found = []
-        for one in self.acknowledged:
-            if not self.runs.get(one.key) or self.ended(one.key):
+        for one in self.acknowledged_submissions:
+            if not self.runs.get(one.key) or self.has_completed_run(one.key):
                 continue
-            driver = self.driver(one)
-            if not self.excused(one) or driver is None or driver.state not in FINAL:
+            driver = self.find_driver(one)
+            if not self.was_driver_killed_by_fault(one) or driver is None or driver.state not in FINAL:
                 found.append(one.key)
         return found
 
-    def attempts(self, key: str) -> int:
+    def allowed_run_count(self, key: str) -> int:
         """Return how many times the submitted command may have run: once, plus once per restart that the leader reports.
 
         Only supervised drivers are restarted.
@@ -192,7 +196,7 @@ class Submissions:
         known = [driver for name, driver in (self.drivers or {}).items() if name in ids and driver.supervised]
         return max(((driver.attempt or 1) + driver.starts - 1 for driver in known), default=1)
 
-    def twice(self) -> list[str]:
+    def keys_with_excess_runs(self) -> list[str]:
         """Return the keys of submissions that ran more often than allowed, whether or not they were acknowledged.
 
         A second run is allowed only for a supervised driver whose earlier run failed, or whose worker had a fault. In the latter case, the
@@ -201,15 +205,18 @@ class Submissions:
         found = []
         for key, tries in sorted(self.runs.items()):
             *before, _last = sorted(tries, key=lambda run: run.begin)
-            if before and (len(tries) > self.attempts(key) or not all(run.failed is not None or self.was_hit(run) for run in before)):
+            if before and (
+                len(tries) > self.allowed_run_count(key)
+                or not all(run.failed is not None or self.had_fault_during_run(run) for run in before)
+            ):
                 found.append(key)
         return found
 
-    def unknown(self) -> list[str]:
+    def unacknowledged_run_keys(self) -> list[str]:
         """Return the keys of submissions that ran without being acknowledged."""
-        return sorted(set(self.runs) - {one.key for one in self.acknowledged})
+        return sorted(set(self.runs) - {one.key for one in self.acknowledged_submissions})
 
-    def wrong_states(self) -> list[str]:
+    def describe_wrong_states(self) -> list[str]:
         """Return "KEY STATE" for each acknowledged submission with an incorrect state. Without a driver list, return an empty list.
 
         The expected state is FINISHED, with two exceptions. If a fault killed the driver, the state must not be FINISHED. If a fault hit
@@ -218,12 +225,12 @@ class Submissions:
         if self.drivers is None:
             return []
         found = []
-        for one in self.acknowledged:
-            driver = self.driver(one)
+        for one in self.acknowledged_submissions:
+            driver = self.find_driver(one)
             state = driver.state if driver else "not listed"
-            if state in FINAL and self._cut_exiting(one):
+            if state in FINAL and self._had_fault_during_exit(one):
                 continue
-            cut = not self.ended(one.key) and self.excused(one)
+            cut = not self.has_completed_run(one.key) and self.was_driver_killed_by_fault(one)
             if (state == "FINISHED") == cut or (cut and driver is None):
                 found.append(f"{one.key} {state}")
         return found
@@ -231,10 +238,10 @@ class Submissions:
 
 def parse_submissions(*files: Iterable[str]) -> list[Submission]:
     """Parse the submissions in one or more submitter files. Raises HistoryError."""
-    return [made for lines in files for made in parsed(_submission, lines, "submitter's file")]
+    return [made for lines in files for made in convert_json_lines(_parse_submission, lines, "submitter's file")]
 
 
-def _submission(entry: dict[str, Any]) -> Submission | None:
+def _parse_submission(entry: dict[str, Any]) -> Submission | None:
     if entry.get("kind") != "submission":
         return None
     driver, error = entry["driver"], entry["error"]
@@ -253,7 +260,7 @@ def parse_runs(files: Mapping[str, Iterable[str]], prefix: str, hosts: Iterable[
     known = set(hosts)
     for host, lines in files.items():
 
-        def read(entry: dict[str, Any], host: str = host) -> None:
+        def apply_run_event(entry: dict[str, Any], host: str = host) -> None:
             key, event = str(entry.get("id", "")), entry.get("event")
             if not key.startswith(prefix) or event not in ("start", "fail", "end"):
                 return
@@ -268,7 +275,7 @@ def parse_runs(files: Mapping[str, Iterable[str]], prefix: str, hosts: Iterable[
             elif begun:
                 begun[-1].end = at
 
-        parsed(read, lines, f"file of {host}")
+        convert_json_lines(apply_run_event, lines, f"file of {host}")
     return runs
 
 
@@ -281,12 +288,12 @@ def parse_drivers(text: str) -> dict[str, Driver] | None:
         listed: Any = json.loads(text)
         if isinstance(listed, dict):
             listed = [*listed["activedrivers"], *listed["completeddrivers"]]
-        return {str(row["id"]): driver_of(row) for row in listed}
+        return {str(row["id"]): parse_driver_row(row) for row in listed}
     except (ValueError, TypeError, KeyError, AttributeError):
         return None
 
 
-def driver_of(row: Mapping[str, Any]) -> Driver:
+def parse_driver_row(row: Mapping[str, Any]) -> Driver:
     """Build a Driver from a row of a driver list or of drill_states.py. Raises KeyError, ValueError or TypeError."""
     attempt = row.get("attempt")
     return Driver(

@@ -7,10 +7,20 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.rendering import KINDS, fill
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.text import busy_sentence
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import close_up, timeline, window
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import day, figure, number, seconds, signed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.rendering import KINDS, render_template
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.text import cpu_contention_note
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import (
+    build_timeline,
+    full_time_range,
+    zoomed_time_range,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import (
+    format_duration,
+    format_measurement,
+    format_time_offset,
+    format_timestamp,
+    to_float_or_none,
+)
 
 #: The maximum page size. A page that would be larger is rendered with less detail.
 LIMIT_BYTES = 400_000
@@ -34,20 +44,20 @@ class _Detail:
 _DETAILS = (_Detail(120, 2.0, 120_000, 300), _Detail(40, 2.0, 80_000, 150), _Detail(0, 3.0, 40_000, 80), _Detail(0, 8.0, 8_000, 40))
 
 
-def page(report: Mapping[str, Any], logs: Mapping[str, str]) -> str:
+def render_report_page(report: Mapping[str, Any], logs: Mapping[str, str]) -> str:
     """Return report.html. `logs` has the daemon logs from around the fault, keyed by "HOST UNIT"."""
     text = ""
     for detail in _DETAILS:
-        text = _page(report, logs, detail)
+        text = _render_at_detail_level(report, logs, detail)
         if len(text.encode()) < LIMIT_BYTES:
             break
     return text
 
 
-def _page(report: Mapping[str, Any], logs: Mapping[str, str], detail: _Detail) -> str:
+def _render_at_detail_level(report: Mapping[str, Any], logs: Mapping[str, str], detail: _Detail) -> str:
     judged, run = reports.has_verdict(report), report["run"]
     old, new = report["measured"].get("old_leader"), report["measured"].get("new_leader")
-    return fill(
+    return render_template(
         "report.html",
         report=report,
         where=[
@@ -59,22 +69,22 @@ def _page(report: Mapping[str, Any], logs: Mapping[str, str], detail: _Detail) -
         ],
         judged=judged,
         missed=reports.failed_checks(report),
-        allowed=reports.allowed_checks(report),
+        allowed=reports.tolerated_failed_checks(report),
         new_leader=new if old and new != old else None,
-        busy=busy_sentence(report),
-        hero=_hero(report),
-        pictures=_pictures(report, detail),
+        busy=cpu_contention_note(report),
+        hero=_headline_measurement(report),
+        pictures=_build_timelines(report, detail),
         checks=[{"allowed": False, **check} for check in report["checks"] if judged or check["value"] is not None],
-        directory=_directory(report),
-        events=_events(report, detail.events),
-        logs=_logs(logs, detail.characters),
+        directory=_recovery_directory_rows(report),
+        events=_events_nearest_fault(report, detail.events),
+        logs=_shorten_logs(logs, detail.characters),
         facts={
             "drill": report["drill"],
             "cluster": report["cluster"],
             "deployment": report["deployment"],
             "daemons": KINDS.get(report["daemons"], report["daemons"]),
             **{f"{name} version": version for name, version in report["versions"].items()},
-            "evaluated": day(report["time"]),
+            "evaluated": format_timestamp(report["time"]),
             "inventory": str(report["inventory_sha256"])[:12],
             "observer host": report["plan"].get("seat"),
             "schema": report["schema"],
@@ -82,52 +92,52 @@ def _page(report: Mapping[str, Any], logs: Mapping[str, str], detail: _Detail) -
     )
 
 
-def _hero(report: Mapping[str, Any]) -> dict[str, Any] | None:
+def _headline_measurement(report: Mapping[str, Any]) -> dict[str, Any] | None:
     """Return the headline measurement, with bars that compare it to the threshold and to stock Spark."""
-    selected = reports.main_check(report)
+    selected = reports.select_headline_check(report)
     if selected is not None and selected["ok"]:
         # If the main check passed but another check failed, show the failed check as the headline.
         selected = next(iter(reports.failed_checks(report)), selected)
     if selected is None or (selected["value"] is None and not reports.has_verdict(report)):
         return None
-    value = number(selected["value"])
+    value = to_float_or_none(selected["value"])
     if selected["unit"] != "s" or value is None:
-        return {"amount": figure(selected["value"]), "unit": selected["unit"], "text": selected["text"], "bars": []}
+        return {"amount": format_measurement(selected["value"]), "unit": selected["unit"], "text": selected["text"], "bars": []}
     bars = (
         ("measured", value, "here" if selected["ok"] else "here over"),
-        ("threshold", number(selected["bound"]), "bound"),
-        ("stock Spark*", number((report["baseline"].get(selected["name"]) or {}).get("value")), "before"),
+        ("threshold", to_float_or_none(selected["bound"]), "bound"),
+        ("stock Spark*", to_float_or_none((report["baseline"].get(selected["name"]) or {}).get("value")), "before"),
     )
-    amount, _space, unit = seconds(value).rpartition(" ")
+    amount, _space, unit = format_duration(value).rpartition(" ")
     most = max(length for _name, length, _kind in bars if length is not None) or 1.0
     return {"amount": amount, "unit": unit, "text": selected["text"], "bars": [bar for bar in bars if bar[1] is not None], "most": most}
 
 
-def _pictures(report: Mapping[str, Any], detail: _Detail) -> list[dict[str, Any]]:
+def _build_timelines(report: Mapping[str, Any], detail: _Detail) -> list[dict[str, Any]]:
     """Return timelines of the entire drill and of the period around the fault."""
     if not report["series"].get("masters"):
         return []
 
-    def picture(heading: str, note: str, span: tuple[float, float]) -> dict[str, Any]:
-        wide = timeline(report, span, 1100, titles=detail.titles, least=detail.least)
+    def build_wide_and_narrow_timeline(heading: str, note: str, span: tuple[float, float]) -> dict[str, Any]:
+        wide = build_timeline(report, span, 1100, titles=detail.titles, least=detail.least)
         return {
             "heading": heading,
             "note": note,
             "wide": wide,
-            "narrow": timeline(report, span, 370, narrow=True, titles=0, least=detail.least),
+            "narrow": build_timeline(report, span, 370, narrow=True, titles=0, least=detail.least),
         }
 
-    whole = window(report["series"])
+    whole = full_time_range(report["series"])
     if not report["faults"]:
-        return [picture("Timeline", "seconds before the end; no fault was injected", whole)]
-    found = [picture("Timeline", "seconds since the fault", whole)]
-    if near := close_up(report["series"]):
+        return [build_wide_and_narrow_timeline("Timeline", "seconds before the end; no fault was injected", whole)]
+    found = [build_wide_and_narrow_timeline("Timeline", "seconds since the fault", whole)]
+    if near := zoomed_time_range(report["series"]):
         heading = "Around the fault" if near[0] <= 0 <= near[1] else "Around the longest time without a leader"
-        found.append(picture(heading, f"{signed(near[0])} to {signed(near[1])}", near))
+        found.append(build_wide_and_narrow_timeline(heading, f"{format_time_offset(near[0])} to {format_time_offset(near[1])}", near))
     return found
 
 
-def _directory(report: Mapping[str, Any]) -> list[tuple[str, bool, bool]]:
+def _recovery_directory_rows(report: Mapping[str, Any]) -> list[tuple[str, bool, bool]]:
     """Return (name, existed before, existed after) for each entry of the recovery directory, if the drill recorded it."""
     held = report["measured"].get("recovery_directory")
     if not isinstance(held, Mapping):
@@ -136,13 +146,13 @@ def _directory(report: Mapping[str, Any]) -> list[tuple[str, bool, bool]]:
     return [(name, name in before, name in after) for name in sorted({*before, *after})]
 
 
-def _events(report: Mapping[str, Any], most: int) -> list[tuple[float, Mapping[str, Any]]]:
+def _events_nearest_fault(report: Mapping[str, Any], most: int) -> list[tuple[float, Mapping[str, Any]]]:
     """Return the `most` events that are closest to the fault, in chronological order."""
-    events = [(number(event.get("at_s")) or 0.0, {"where": "", **event}) for event in report["timeline"]]
+    events = [(to_float_or_none(event.get("at_s")) or 0.0, {"where": "", **event}) for event in report["timeline"]]
     return sorted(sorted(events, key=lambda pair: abs(pair[0]))[:most], key=lambda pair: pair[0])
 
 
-def _logs(logs: Mapping[str, str], characters: int) -> list[dict[str, Any]]:
+def _shorten_logs(logs: Mapping[str, str], characters: int) -> list[dict[str, Any]]:
     """Shorten the logs to about `characters` characters in total, with an equal share for each log.
 
     A long log keeps its first and last lines, with None in place of the omitted lines.
@@ -153,12 +163,12 @@ def _logs(logs: Mapping[str, str], characters: int) -> list[dict[str, Any]]:
     for name, lines in selected:
         shown: list[str | None] = [*lines]
         if sum(len(line) + 1 for line in lines) > share:
-            shown = [*_fitting(lines, share // 2), None, *_fitting(lines[::-1], share // 2)[::-1]]
+            shown = [*_first_lines_that_fit(lines, share // 2), None, *_first_lines_that_fit(lines[::-1], share // 2)[::-1]]
         found.append({"name": name, "count": len(lines), "lines": shown, "left": len(lines) - len(shown) + 1})
     return found
 
 
-def _fitting(lines: Sequence[str], characters: int) -> list[str]:
+def _first_lines_that_fit(lines: Sequence[str], characters: int) -> list[str]:
     kept = []
     for line in lines:
         characters -= len(line) + 1

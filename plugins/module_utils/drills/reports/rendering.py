@@ -12,7 +12,7 @@ from markupsafe import Markup, escape
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import formatting as words
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import cut, px
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import format_pixels, truncate_text
 
 TEMPLATES = Path(__file__).resolve().parents[4] / "templates" / "drills"
 #: The default maximum length of a rendered value, in characters.
@@ -21,47 +21,47 @@ MOST = 400
 KINDS = {"sparkd": "sparkd", "apache": "Apache daemons"}
 
 
-def upto(value: Any, most: int = MOST) -> Markup:
+def escape_and_truncate(value: Any, most: int = MOST) -> Markup:
     """Return a value as escaped HTML, truncated to `most` characters."""
-    return escape(words.printable(cut(str(value), most)))
+    return escape(words.replace_control_characters(truncate_text(str(value), most)))
 
 
-def _shown(value: Any) -> Any:
+def _sanitize_template_value(value: Any) -> Any:
     """Escape and truncate a value that a template prints. A Markup value is HTML that a template generated, and is left unchanged."""
-    return value if isinstance(value, Markup | Undefined) else upto(value)
+    return value if isinstance(value, Markup | Undefined) else escape_and_truncate(value)
 
 
 @cache
-def _templates() -> Environment:
+def _jinja_environment() -> Environment:
     environment = Environment(
         loader=FileSystemLoader(TEMPLATES),
         autoescape=True,
         undefined=StrictUndefined,
-        finalize=_shown,
+        finalize=_sanitize_template_value,
         keep_trailing_newline=True,
         trim_blocks=True,
         lstrip_blocks=True,
     )
     filters: dict[str, Callable[..., Any]] = {
-        "seconds": words.seconds,
-        "signed": words.signed,
-        "figure": words.figure,
-        "number": words.number,
-        "day": words.day,
-        "upto": upto,
-        "px": px,
-        "bound": report_text.bound,
+        "seconds": words.format_duration,
+        "signed": words.format_time_offset,
+        "figure": words.format_measurement,
+        "number": words.to_float_or_none,
+        "day": words.format_timestamp,
+        "upto": escape_and_truncate,
+        "px": format_pixels,
+        "bound": report_text.format_threshold,
         "kind": lambda name: KINDS.get(name, name),
     }
     environment.filters |= filters
     return environment
 
 
-def fill(template: str, **values: Any) -> str:
+def render_template(template: str, **values: Any) -> str:
     """Render a template with the given values."""
-    return _templates().get_template(template).render(**values)
+    return _jinja_environment().get_template(template).render(**values)
 
 
-def markup(part: str, *values: Any) -> str:
+def render_macro(part: str, *values: Any) -> str:
     """Render one macro of parts.html with the given values."""
-    return str(getattr(_templates().get_template("parts.html").module, part)(*values))
+    return str(getattr(_jinja_environment().get_template("parts.html").module, part)(*values))

@@ -7,33 +7,39 @@ from statistics import median
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import format_table
 
 #: The report mentions CPU contention if processes waited for a CPU for at least this fraction of the time.
 SHORT = 0.5
 
 
-def render(report: Mapping[str, Any]) -> str:
+def render_text_report(report: Mapping[str, Any]) -> str:
     """Return the report as text: the faults, the measurements with their thresholds, and the verdict on the last line."""
     judged = reports.has_verdict(report)
     shown = [check for check in report["checks"] if judged or check["value"] is not None]
-    rows = [(check["text"], number(check["value"]), check["unit"], bound(check), _result(check) if judged else "") for check in shown]
+    rows = [
+        (check["text"], format_value(check["value"]), check["unit"], format_threshold(check), _format_check_result(check) if judged else "")
+        for check in shown
+    ]
     run = report.get("run") or {}
     which = f", run {run['number']} of {run['of']}" if run.get("of", 1) > 1 else ""
     head = f"Drill {report['drill']} on {report['cluster']} ({report['daemons']} daemons, Spark {report['versions']['spark']}){which}"
-    lines = [one_line(head), *(one_line(f"Fault: {fault['what']} on {fault['host']}{_when(fault)}") for fault in report["faults"])]
+    lines = [
+        to_single_line(head),
+        *(to_single_line(f"Fault: {fault['what']} on {fault['host']}{_format_fault_time(fault)}") for fault in report["faults"]),
+    ]
     if rows:
-        lines += ["", *_table(("MEASURED", "VALUE", "", "THRESHOLD", ""), rows, frozenset({1}))]
+        lines += ["", *_format_table_lines(("MEASURED", "VALUE", "", "THRESHOLD", ""), rows, frozenset({1}))]
     change = report["measured"].get("new_leader")
     if change:
-        lines += ["", one_line(f"The leader changed from {report['measured'].get('old_leader')} to {change}.")]
-    if busy := busy_sentence(report):
+        lines += ["", to_single_line(f"The leader changed from {report['measured'].get('old_leader')} to {change}.")]
+    if busy := cpu_contention_note(report):
         lines += ["", busy]
     return "\n".join([*lines, "", verdict_line(report)])
 
 
-def busy_sentence(report: Mapping[str, Any]) -> str:
+def cpu_contention_note(report: Mapping[str, Any]) -> str:
     """Return a note that the measuring host was short of CPU, or an empty string if it was not. A CPU shortage can explain slow results."""
     share = report["measured"].get("cpu_short")
     if not isinstance(share, int | float) or share < SHORT:
@@ -43,16 +49,16 @@ def busy_sentence(report: Mapping[str, Any]) -> str:
 
 def verdict_line(report: Mapping[str, Any]) -> str:
     """Return the verdict with its reason in one line."""
-    whole: str = one_line(_verdict(report))
+    whole: str = to_single_line(_describe_verdict(report))
     return whole
 
 
-def _verdict(report: Mapping[str, Any]) -> str:
+def _describe_verdict(report: Mapping[str, Any]) -> str:
     word = str(report["verdict"]).upper()
     if report["verdict"] == reports.PASSED:
-        main = reports.main_check(report)
-        tolerated = len(reports.allowed_checks(report))
-        return word + (f": {figure_in_words(main)}" if main else "") + (f" ({tolerated} allowed)" if tolerated else "")
+        main = reports.select_headline_check(report)
+        tolerated = len(reports.tolerated_failed_checks(report))
+        return word + (f": {describe_measurement(main)}" if main else "") + (f" ({tolerated} allowed)" if tolerated else "")
     if report["verdict"] == reports.FAILED:
         return f"{word}: " + (
             "; ".join(f"{check['text']}: {check['why']}" for check in reports.failed_checks(report)) or "no checks were evaluated"
@@ -60,7 +66,7 @@ def _verdict(report: Mapping[str, Any]) -> str:
     return f"{word}: {report['aborted_because']}"
 
 
-def runs_table(documents: Sequence[Mapping[str, Any]]) -> str:
+def format_repeated_runs_table(documents: Sequence[Mapping[str, Any]]) -> str:
     """Return a table of several runs of one drill, with the median and maximum of each measurement."""
     rows = []
     for name in dict.fromkeys(check["name"] for report in documents for check in report["checks"]):
@@ -71,19 +77,19 @@ def runs_table(documents: Sequence[Mapping[str, Any]]) -> str:
             rows.append(
                 (
                     checks[0]["text"],
-                    number(median(values)),
-                    number(max(values)),
+                    format_value(median(values)),
+                    format_value(max(values)),
                     checks[0]["unit"],
-                    bound(checks[0]),
+                    format_threshold(checks[0]),
                     f"{good} of {len(checks)}",
                 )
             )
     passed = sum(report["verdict"] == reports.PASSED for report in documents)
-    lines = _table(("MEASURED", "MEDIAN", "MAX", "", "THRESHOLD", "MET"), rows, frozenset({1, 2})) if rows else []
+    lines = _format_table_lines(("MEASURED", "MEDIAN", "MAX", "", "THRESHOLD", "MET"), rows, frozenset({1, 2})) if rows else []
     return "\n".join([*lines, "", f"{passed} of {len(documents)} runs passed"])
 
 
-def series_table(
+def format_drill_series_table(
     documents: Sequence[Mapping[str, Any]],
     skipped: Mapping[str, str],
     index: str = "",
@@ -95,9 +101,9 @@ def series_table(
     `skipped` has the skip reason by drill, and `index` says where the index page is. `missed` lists exceeded medians, and `left` lists
     problems that remain in the cluster.
     """
-    rows = [_row(report) for report in documents] + [(drill, "", "skipped", "", why) for drill, why in skipped.items()]
-    lines = [*_table(("DRILL", "DAEMONS", "VERDICT", "RESULT", ""), rows), ""] if rows else []
-    beyond = one_line(f"Median thresholds exceeded: {'; '.join(missed)}") if missed else ""
+    rows = [_drill_summary_row(report) for report in documents] + [(drill, "", "skipped", "", why) for drill, why in skipped.items()]
+    lines = [*_format_table_lines(("DRILL", "DAEMONS", "VERDICT", "RESULT", ""), rows), ""] if rows else []
+    beyond = to_single_line(f"Median thresholds exceeded: {'; '.join(missed)}") if missed else ""
     bad = list(dict.fromkeys(report["drill"] for report in documents if report["verdict"] != reports.PASSED))
     if not documents:
         last = "No drill was run"
@@ -112,51 +118,51 @@ def series_table(
         last = f"All {len(documents)} drills passed"
     if left:
         last += f". But {'; '.join(left)}"
-    return "\n".join([*lines, one_line(f"{last}. {index}")])
+    return "\n".join([*lines, to_single_line(f"{last}. {index}")])
 
 
-def _table(header: Sequence[str], rows: Sequence[Sequence[str]], right: frozenset[int] = frozenset()) -> list[str]:
+def _format_table_lines(header: Sequence[str], rows: Sequence[Sequence[str]], right: frozenset[int] = frozenset()) -> list[str]:
     """Return the lines of a table, with each cell reduced to one printable line."""
-    return list(format_table(header, [[one_line(cell) for cell in row] for row in rows], right))
+    return list(format_table(header, [[to_single_line(cell) for cell in row] for row in rows], right))
 
 
-def _row(report: Mapping[str, Any]) -> tuple[str, ...]:
-    figure = reports.main_check(report)
+def _drill_summary_row(report: Mapping[str, Any]) -> tuple[str, ...]:
+    figure = reports.select_headline_check(report)
     why = "" if report["verdict"] == reports.PASSED else verdict_line(report).partition(": ")[2]
-    if not why and reports.allowed_checks(report):
-        why = f"{len(reports.allowed_checks(report))} allowed"
-    return report["drill"], report["daemons"], report["verdict"], figure_in_words(figure) if figure else "", why
+    if not why and reports.tolerated_failed_checks(report):
+        why = f"{len(reports.tolerated_failed_checks(report))} allowed"
+    return report["drill"], report["daemons"], report["verdict"], describe_measurement(figure) if figure else "", why
 
 
-def figure_in_words(check: Mapping[str, Any]) -> str:
+def describe_measurement(check: Mapping[str, Any]) -> str:
     """Format a check's measurement, such as "0.98 s without a leader"."""
     unit = f" {check['unit']}" if check["unit"] else ""
-    return f"{number(check['value'])}{unit} {check['text']}"
+    return f"{format_value(check['value'])}{unit} {check['text']}"
 
 
-def number(value: Any) -> str:
+def format_value(value: Any) -> str:
     """Format a value compactly, or return "-" for None."""
     if value is None:
         return "-"
     return f"{value:g}" if isinstance(value, float) else str(value)
 
 
-def bound(check: Mapping[str, Any]) -> str:
+def format_threshold(check: Mapping[str, Any]) -> str:
     """Format a check's threshold, such as "at most 2", or return "-" if it has none."""
     if check["bound"] is None:
         return "-"
     if isinstance(check["bound"], str):
         return check["bound"]
     word = "at most" if check["name"].startswith("max_") else "exactly"
-    return f"{word} {number(check['bound'])}"
+    return f"{word} {format_value(check['bound'])}"
 
 
-def _result(check: Mapping[str, Any]) -> str:
+def _format_check_result(check: Mapping[str, Any]) -> str:
     if check["ok"]:
         return "ok"
     return f"allowed: {check['why']}" if check.get("allowed") else f"FAILED: {check['why']}"
 
 
-def _when(fault: Mapping[str, Any]) -> str:
+def _format_fault_time(fault: Mapping[str, Any]) -> str:
     at = fault.get("at_s")
     return "" if at is None else f" at {at:+.1f} s"

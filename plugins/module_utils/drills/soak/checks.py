@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, field
 from itertools import islice, pairwise
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import leader_terms, overlaps
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import find_leader_overlaps, leader_terms
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     FINAL,
     SLACK_S,
@@ -21,7 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records
     Run,
     Submission,
     Submissions,
-    driver_of,
+    parse_driver_row,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import (
     History,
@@ -29,8 +29,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.observations i
     Load,
     Sample,
     Server,
-    entries,
-    parse_history,
+    parse_json_lines,
+    parse_poll_history,
 )
 
 #: The description of each rule, in report order.
@@ -94,21 +94,21 @@ class Violations:
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(RULES, 0))
     measured: dict[str, Any] = field(default_factory=dict)
 
-    def add(self, rule: str, at: float | None, text: str) -> None:
+    def record_violation(self, rule: str, at: float | None, text: str) -> None:
         """Record a violation."""
         self.counts[rule] += 1
         if self.counts[rule] <= KEPT:
-            self.violations.append(Violation(rule, at, text, self.known(rule)))
+            self.violations.append(Violation(rule, at, text, self.known_weakness_reason(rule)))
 
-    def known(self, rule: str) -> str:
+    def known_weakness_reason(self, rule: str) -> str:
         """Return why the Apache daemons are known to violate this rule. Return an empty string for other rules, and always for sparkd."""
         return KNOWN_OF_APACHE.get(rule, "") if self.daemons == "apache" else ""
 
-    def of(self, rule: str) -> list[Violation]:
+    def violations_of_rule(self, rule: str) -> list[Violation]:
         """Return the kept violations of a rule."""
         return [one for one in self.violations if one.rule == rule]
 
-    def plain(self) -> dict[str, Any]:
+    def as_dict(self) -> dict[str, Any]:
         """Return the violations as a dict."""
         return {"counts": dict(self.counts), "violations": [asdict(one) for one in self.violations], "measured": dict(self.measured)}
 
@@ -132,46 +132,48 @@ class Watched:
     _last_sampled: dict[str, float] = field(default_factory=dict)
     _beyond: dict[tuple[str, str], bool] = field(default_factory=dict)
 
-    def take(self, lines: Iterable[str]) -> None:
+    def read_observer_lines(self, lines: Iterable[str]) -> None:
         """Read the observer's lines. Raises HistoryError."""
         stream = iter(lines)
         while batch := list(islice(stream, BATCH)):
-            seen = parse_history(batch, ())
+            seen = parse_poll_history(batch, ())
             for samples in seen.samples.values():
                 for sample in samples:
-                    self._answer(sample)
+                    self._process_master_sample(sample)
             for name, servers in seen.servers.items():
                 for server in servers:
-                    _thin(self.history.servers.setdefault(name, []), server, lambda one: one.mode)
+                    _append_collapsing_repeats(self.history.servers.setdefault(name, []), server, lambda one: one.mode)
         self.found.measured |= {"samples": self.samples, "observer_pause_s": round(self.blind_s, 3)}
 
-    def _answer(self, sample: Sample) -> None:
+    def _process_master_sample(self, sample: Sample) -> None:
         self.samples += 1
         self.blind_s = max(self.blind_s, sample.begin - self._last_sampled.get(sample.name, sample.begin))
         self._last_sampled[sample.name] = sample.begin
-        _thin(self.history.samples.setdefault(sample.name, []), sample, _sample_key)
-        if sample.alive:
-            self._capacity(sample)
+        _append_collapsing_repeats(self.history.samples.setdefault(sample.name, []), sample, _sample_equality_key)
+        if sample.is_alive:
+            self._check_reported_capacity(sample)
 
-    def _capacity(self, sample: Sample) -> None:
+    def _check_reported_capacity(self, sample: Sample) -> None:
         exists, cores = self.exists, self.exists.cores if sample.cores is None else sample.cores
         counted = (("workers", sample.alive_workers), ("cores", sample.cores_used), ("memory", sample.memory_used_mb))
-        self._once("capacity_negative", sample, [f"{what} {value}" for what, value in counted if value < 0])
+        self._record_violation_once("capacity_negative", sample, [f"{what} {value}" for what, value in counted if value < 0])
         limits = (
             ("ALIVE workers", sample.alive_workers, exists.workers, "exist"),
             ("cores in use", sample.cores_used, cores, "are offered"),
             ("cores offered", cores, exists.cores, "exist"),
             ("MiB in use", sample.memory_used_mb, exists.memory_mb, "exist"),
         )
-        self._once("capacity_exceeded", sample, [f"{value} {what}, {most} {verb}" for what, value, most, verb in limits if value > most])
+        self._record_violation_once(
+            "capacity_exceeded", sample, [f"{value} {what}, {most} {verb}" for what, value, most, verb in limits if value > most]
+        )
 
-    def _once(self, rule: str, sample: Sample, wrong: Sequence[str]) -> None:
+    def _record_violation_once(self, rule: str, sample: Sample, wrong: Sequence[str]) -> None:
         """Record a violation if `wrong` lists problems and the master's previous sample had none. A lasting problem thus counts once."""
         if wrong and not self._beyond.get((rule, sample.name)):
-            self.found.add(rule, sample.end, f"{sample.name} reports: {', '.join(wrong)}")
+            self.found.record_violation(rule, sample.end, f"{sample.name} reports: {', '.join(wrong)}")
         self._beyond[rule, sample.name] = bool(wrong)
 
-    def unasked(self, names: Iterable[str], until: float | None) -> None:
+    def record_final_polling_gap(self, names: Iterable[str], until: float | None) -> None:
         """Count the time from each master's last poll to `until` as a gap in the polling. `names` lists the expected masters.
 
         A long gap reveals that the polling process exited early, or that its output file was truncated.
@@ -183,28 +185,28 @@ class Watched:
             self.blind_s = max(self.blind_s, until - self._last_sampled.get(name, first))
         self.found.measured["observer_pause_s"] = round(self.blind_s, 3)
 
-    def judge(self) -> None:
+    def check_simultaneous_leaders(self) -> None:
         """Check for simultaneous leaders. Call this after all lines have been read."""
         leaders: dict[int, str] = {}
         every = leader_terms(self.history)
         for run in every:
             name, epoch = run[0].name, run[0].epoch
             if epoch is not None and leaders.setdefault(epoch, name) != name:
-                self.found.add("leaders_per_epoch", run[0].end, f"epoch {epoch} was led by {leaders[epoch]} and by {name}")
-        for one, other in overlaps(self.history):
-            self.found.add(
+                self.found.record_violation("leaders_per_epoch", run[0].end, f"epoch {epoch} was led by {leaders[epoch]} and by {name}")
+        for one, other in find_leader_overlaps(self.history):
+            self.found.record_violation(
                 "overlap", one.end, f"{one.name} and {other.name} both led, with ALIVE responses {other.end - one.end:.2f} s apart"
             )
         changes = sum(one[0].name != other[0].name for one, other in pairwise(every))
         self.found.measured |= {"reigns": len(every), "changes_of_leader": changes, "epochs": len(leaders)}
 
 
-def _sample_key(sample: Sample) -> tuple[Any, ...]:
+def _sample_equality_key(sample: Sample) -> tuple[Any, ...]:
     """Return the fields that determine whether two samples are equal."""
     return sample.status, sample.epoch, sample.refused, sample.alive_workers
 
 
-def _thin(kept: list[Any], new: Sample | Server, key: Any) -> None:
+def _append_collapsing_repeats(kept: list[Any], new: Sample | Server, key: Any) -> None:
     if len(kept) > 1 and key(kept[-2]) == key(kept[-1]) == key(new):
         kept[-1] = new
     else:
@@ -225,7 +227,7 @@ class DriverStates:
     since: dict[str, float] = field(default_factory=dict)
     until: float | None = None
 
-    def unwatched(self, made: Sequence[Submission]) -> str:
+    def incomplete_recording_reason(self, made: Sequence[Submission]) -> str:
         """Return why the recorded states do not cover these submissions, or an empty string if they do.
 
         A background process records each driver's state soon after the driver is submitted, and writes a final record when it exits. If its
@@ -237,10 +239,10 @@ class DriverStates:
         return f"driver states were not recorded for the last {last - self.until:.0f} s" if self.until < last - SLACK_S else ""
 
 
-def parse_states(lines: Iterable[str], found: Violations) -> DriverStates:
+def parse_driver_states(lines: Iterable[str], found: Violations) -> DriverStates:
     """Parse the driver state file, and record a violation if a final state changed. Raises HistoryError."""
     states = DriverStates()
-    for entry in _batched(lines, "driver state file"):
+    for entry in _parse_entries_in_batches(lines, "driver state file"):
         try:
             if entry.get("kind") == "end":
                 states.until = max(float(entry["monotonic"]), states.until or 0.0)
@@ -251,26 +253,26 @@ def parse_states(lines: Iterable[str], found: Violations) -> DriverStates:
             raise HistoryError(f"a line of the driver state file is malformed: {error!r}") from None
         before = states.drivers.get(driver)
         if before is not None and before.state in FINAL and state != before.state:
-            found.add("end_changed", at, f"{driver} was {before.state}, then {state} at {entry.get('master')}")
+            found.record_violation("end_changed", at, f"{driver} was {before.state}, then {state} at {entry.get('master')}")
         if before is None or before.state != state:
             states.since[driver] = at
         states.until = max(at, states.until or at)
-        states.drivers[driver] = driver_of({**entry, "worker": entry.get("worker") or (before.worker if before else "")})
+        states.drivers[driver] = parse_driver_row({**entry, "worker": entry.get("worker") or (before.worker if before else "")})
     return states
 
 
-def _batched(lines: Iterable[str], what: str) -> Iterator[dict[str, Any]]:
+def _parse_entries_in_batches(lines: Iterable[str], what: str) -> Iterator[dict[str, Any]]:
     stream = iter(lines)
     while batch := list(islice(stream, BATCH)):
-        yield from entries(batch, what)
+        yield from parse_json_lines(batch, what)
 
 
-def last_states(states: DriverStates, listed: Mapping[str, Driver] | None) -> dict[str, Driver]:
+def last_driver_states(states: DriverStates, listed: Mapping[str, Driver] | None) -> dict[str, Driver]:
     """Return the last state of each driver, from the driver state file and the final driver list."""
     return {**states.drivers, **(listed or {})}
 
 
-def check_work(
+def check_submissions(
     made: Sequence[Submission],
     runs: Mapping[str, Sequence[Run]],
     states: DriverStates,
@@ -294,21 +296,23 @@ def check_work(
         alone = Submissions([one], {one.key: tries} if tries else {}, drivers, tuple(near))
         state = drivers[driver].state if driver in drivers else "nothing"
         about = f"{one.key} ({driver}; the cluster reports {state})"
-        if alone.twice():
+        if alone.keys_with_excess_runs():
             where = ", ".join(f"{run.host} {run.pid}" for run in tries)
-            found.add("work_twice", tries[1].begin - offset, f"{about} ran {len(tries)} times: {where}")
+            found.record_violation("work_twice", tries[1].begin - offset, f"{about} ran {len(tries)} times: {where}")
         if not one.driver:
             continue
-        if alone.lost():
-            found.add("work_lost", one.end, f"{about} was acknowledged and never ran")
-        elif alone.unfinished():
-            found.add("work_cut", tries[-1].begin - offset, f"{about} started on {tries[-1].host} but did not finish")
+        if alone.keys_that_never_ran():
+            found.record_violation("work_lost", one.end, f"{about} was acknowledged and never ran")
+        elif alone.unfinished_keys():
+            found.record_violation("work_cut", tries[-1].begin - offset, f"{about} started on {tries[-1].host} but did not finish")
         elif driver not in drivers:
             unknown += 1
-        elif alone.wrong_states():
+        elif alone.describe_wrong_states():
             at = states.since.get(driver, one.end)
-            found.add("untrue_end", at, f"{about} {'exited with 0' if alone.ended(one.key) else 'was interrupted'}")
-        cut += not alone.ended(one.key) and alone.excused(one)
+            found.record_violation(
+                "untrue_end", at, f"{about} {'exited with 0' if alone.has_completed_run(one.key) else 'was interrupted'}"
+            )
+        cut += not alone.has_completed_run(one.key) and alone.was_driver_killed_by_fault(one)
     found.measured |= {
         "submissions": len(made),
         "acknowledged": sum(one.driver is not None for one in made),
@@ -321,8 +325,8 @@ def check_jobs(load: Load, until: float, found: Violations) -> None:
     """Check that the application kept running jobs up to `until`, and that every job succeeded."""
     for job in load.jobs:
         if not job.ok:
-            found.add("job_failed", job.end, f"a job of {load.app}: {str(job.error)[:300]}")
+            found.record_violation("job_failed", job.end, f"a job of {load.app}: {str(job.error)[:300]}")
     last = load.jobs[-1].end if load.jobs else None
     if last is not None and until - last > SILENT_S:
-        found.add("application_lost", last, f"{load.app} ran no job in the last {until - last:.0f} s")
+        found.record_violation("application_lost", last, f"{load.app} ran no job in the last {until - last:.0f} s")
     found.measured |= {"jobs": len(load.jobs)}

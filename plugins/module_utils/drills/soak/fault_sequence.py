@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import ANYBODY, JOBS, SUBMISSIONS, Drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Fault, Pause, Refusal, Scene, Step, Undo
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.workers import lost_workers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.workers import all_worker_hosts
 
 T = TypeVar("T")
 
@@ -30,7 +30,7 @@ SOAK = Drill(
     (),
     ends=ANYBODY,
     load=(JOBS, SUBMISSIONS),
-    lost=lost_workers,
+    lost=all_worker_hosts,
 )
 #: Every drill that a playbook can request by name.
 DRILLS_AND_SOAK: Mapping[str, Drill] = {**DRILLS, SOAK.name: SOAK}
@@ -77,7 +77,7 @@ class Turn:
     """One entry of the fault schedule.
 
     The fault starts no earlier than `at_s` seconds into the test. If the drill keeps the fault active for a while, that pause lasts
-    `hold_s` seconds. `target` is a random number that selects the affected host (see `scene_of_turn`).
+    `hold_s` seconds. `target` is a random number that selects the affected host (see `scene_with_rotated_hosts`).
     """
 
     number: int
@@ -86,23 +86,23 @@ class Turn:
     hold_s: float
     target: int
 
-    def plain(self) -> dict[str, Any]:
+    def as_dict(self) -> dict[str, Any]:
         """Return this schedule entry as a dict."""
         return asdict(self)
 
 
-def shape_of(scene: Scene) -> Shape:
+def cluster_shape(scene: Scene) -> Shape:
     """Return the cluster properties that determine which faults can be scheduled."""
     counted = (len(scene.masters), len(scene.workers), len(scene.servers))
     return Shape(scene.daemons, scene.recovery_mode, scene.lab, *counted, seat_may_lead=scene.seat in scene.masters)
 
 
-def candidates(drills: Mapping[str, Drill], shape: Shape) -> list[str]:
+def eligible_drill_names(drills: Mapping[str, Drill], shape: Shape) -> list[str]:
     """Return the names of the drills that a soak test can use on this cluster."""
-    return sorted(name for name, drill in drills.items() if drill.soak and _is_supported(drill, shape))
+    return sorted(name for name, drill in drills.items() if drill.soak and _is_drill_supported(drill, shape))
 
 
-def _is_supported(drill: Drill, shape: Shape) -> bool:
+def _is_drill_supported(drill: Drill, shape: Shape) -> bool:
     needs = drill.needs
     return (
         needs.masters_min <= shape.masters <= needs.masters_max
@@ -118,7 +118,7 @@ def _is_supported(drill: Drill, shape: Shape) -> bool:
     )
 
 
-def minutes_and_seed(minutes: Any, seed: Any) -> tuple[float, int]:
+def parse_minutes_and_seed(minutes: Any, seed: Any) -> tuple[float, int]:
     """Parse the duration and the seed. Raise Refusal if either is invalid."""
     try:
         length = float(minutes)
@@ -132,9 +132,9 @@ def minutes_and_seed(minutes: Any, seed: Any) -> tuple[float, int]:
         raise Refusal(f"drill_seed is {seed!r}: set an integer; the same seed produces the same faults") from None
 
 
-def schedule(seed: int, minutes: float, shape: Shape, drills: Mapping[str, Drill]) -> list[Turn]:
+def generate_schedule(seed: int, minutes: float, shape: Shape, drills: Mapping[str, Drill]) -> list[Turn]:
     """Return the scheduled faults in order. Raise Refusal if the cluster supports none of the faults."""
-    names = candidates(drills, shape)
+    names = eligible_drill_names(drills, shape)
     if not names:
         raise Refusal(
             f"no fault fits a soak of {shape.masters} master(s), {shape.workers} worker(s) and {shape.servers} ZooKeeper server(s) "
@@ -146,8 +146,8 @@ def schedule(seed: int, minutes: float, shape: Shape, drills: Mapping[str, Drill
     turns: list[Turn] = []
     at = 0.0
     while True:
-        at += _quiet(draw.random())
-        drill = _weighted(names, draw.random())
+        at += _random_pause_s(draw.random())
+        drill = _pick_weighted_drill(names, draw.random())
         hold = HOLD_S[0] + draw.random() * (HOLD_S[1] - HOLD_S[0])
         target = int(draw.random() * TARGETS)
         if at >= 60.0 * minutes:
@@ -156,13 +156,13 @@ def schedule(seed: int, minutes: float, shape: Shape, drills: Mapping[str, Drill
         at += hold + RECOVERY_S
 
 
-def _quiet(share: float) -> float:
+def _random_pause_s(share: float) -> float:
     """Convert a number in [0, 1) to an exponentially distributed pause within the limits of QUIET_S."""
     least, mean, most = QUIET_S
     return least + min(most, -mean * math.log(1.0 - share))
 
 
-def _weighted(names: Sequence[str], share: float) -> str:
+def _pick_weighted_drill(names: Sequence[str], share: float) -> str:
     weights = [WEIGHTS.get(name, 1.0) for name in names]
     left = share * sum(weights)
     for name, weight in zip(names, weights, strict=True):
@@ -172,27 +172,27 @@ def _weighted(names: Sequence[str], share: float) -> str:
     return names[-1]
 
 
-def scene_of_turn(scene: Scene, turn: Turn) -> Scene:
+def scene_with_rotated_hosts(scene: Scene, turn: Turn) -> Scene:
     """Return a copy of the cluster layout (`scene`) with its host lists rotated by the random number `turn.target`.
 
     A drill chooses its target from the start of these lists. The rotation makes repeated faults hit different hosts.
     """
-    workers = _rotated(scene.workers, turn.target)
+    workers = _rotate_items(scene.workers, turn.target)
     return replace(
         scene,
-        standbys=_rotated(scene.standbys, turn.target),
+        standbys=_rotate_items(scene.standbys, turn.target),
         workers=workers,
-        servers=_rotated(scene.servers, turn.target),
+        servers=_rotate_items(scene.servers, turn.target),
         settings={**scene.settings, **({"worker": workers[0]} if workers else {})},
     )
 
 
-def _rotated(items: tuple[T, ...], by: int) -> tuple[T, ...]:
+def _rotate_items(items: tuple[T, ...], by: int) -> tuple[T, ...]:
     place = by % len(items) if items else 0
     return items[place:] + items[:place]
 
 
-def steps_of_turn(steps: Sequence[Step], hold_s: float) -> list[Step]:
+def steps_with_fault_duration(steps: Sequence[Step], hold_s: float) -> list[Step]:
     """Return the steps with the pause between fault and rollback set to `hold_s`.
 
     The fault can last longer than `hold_s`, because the steps may also wait for a condition. For example, a paused leader is resumed only
@@ -204,6 +204,6 @@ def steps_of_turn(steps: Sequence[Step], hold_s: float) -> list[Step]:
     return [replace(step, seconds=hold_s) if place == pause and isinstance(step, Pause) else step for place, step in enumerate(steps)]
 
 
-def turn_lines(turns: Sequence[Turn]) -> list[str]:
+def format_schedule_lines(turns: Sequence[Turn]) -> list[str]:
     """Return a human-readable line for each scheduled fault."""
     return [f"{turn.number:4d}  {turn.at_s / 60:6.1f} min  {turn.drill} ({turn.hold_s:g} s, target {turn.target})" for turn in turns]

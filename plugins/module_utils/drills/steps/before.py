@@ -29,30 +29,34 @@ def move_leadership(scene: Scene, wanted: str) -> list[Step]:
     steps: list[Step] = []
     for name in (*(one for one in scene.standbys if one != wanted), scene.leader):
         last = name == scene.leader
-        moved = faults.restart(
+        moved = faults.build_restart_fault(
             scene, faults.MASTER, name, "restart the leader" if last else "restart a standby so that it is elected later"
         )
         steps.append(moved)
         if last:
-            steps.append(Wait("leads", wait_steps.patience(scene), {"host": wanted}, must=True))
-        steps += [wait_steps.standby(name, must=True), faults.undo(moved, "ensure that the master is running")]
+            steps.append(Wait("leads", wait_steps.recovery_timeout_s(scene), {"host": wanted}, must=True))
+        steps += [wait_steps.wait_for_standby(name, must=True), faults.build_rollback_step(moved, "ensure that the master is running")]
     return steps
 
 
-def leader_without_worker(scene: Scene) -> list[Step]:
+def move_leader_off_workers(scene: Scene) -> list[Step]:
     """Return steps that move leadership to a master whose host runs no worker."""
     return move_leadership(scene, master_without_worker(scene))
 
 
-def ensemble_leader_off(scene: Scene, host: str) -> list[Step]:
+def move_zookeeper_leader_off_host(scene: Scene, host: str) -> list[Step]:
     """Return steps that move the ZooKeeper leader off a host. This needs at least three managed servers."""
     if scene.ensemble_leader != host or len(scene.servers) < 3:
         return []
-    moved = faults.restart(scene, faults.ZOOKEEPER, host, "restart the ZooKeeper leader")
-    return [moved, wait_steps.serving(len(scene.servers)), faults.undo(moved, "ensure that the server is running")]
+    moved = faults.build_restart_fault(scene, faults.ZOOKEEPER, host, "restart the ZooKeeper leader")
+    return [
+        moved,
+        wait_steps.wait_for_zookeeper_servers(len(scene.servers)),
+        faults.build_rollback_step(moved, "ensure that the server is running"),
+    ]
 
 
-def ensemble_leader_on(scene: Scene, host: str) -> list[Step]:
+def move_zookeeper_leader_to_host(scene: Scene, host: str) -> list[Step]:
     """Return steps that move the ZooKeeper leader to a host. This needs exactly three servers, including that host.
 
     ZooKeeper elects the server with the most recent state. The steps stop the current leader, wait for an election, and then stop the
@@ -62,23 +66,23 @@ def ensemble_leader_on(scene: Scene, host: str) -> list[Step]:
         return []
     first = scene.ensemble_leader or next(name for name in scene.servers if name != host)
     second = next(name for name in scene.servers if name not in (host, first))
-    one, two = (faults.stop(scene, faults.ZOOKEEPER, name, "stop a server to force an election") for name in (first, second))
+    one, two = (faults.build_stop_fault(scene, faults.ZOOKEEPER, name, "stop a server to force an election") for name in (first, second))
     return [
         one,
-        wait_steps.serving(2),
+        wait_steps.wait_for_zookeeper_servers(2),
         two,
-        faults.undo(one, "start the first server as a follower"),
-        wait_steps.serving(2),
-        faults.undo(two, "start the second server as a follower"),
-        wait_steps.serving(3),
+        faults.build_rollback_step(one, "start the first server as a follower"),
+        wait_steps.wait_for_zookeeper_servers(2),
+        faults.build_rollback_step(two, "start the second server as a follower"),
+        wait_steps.wait_for_zookeeper_servers(3),
     ]
 
 
-def leaders_apart(scene: Scene) -> list[Step]:
+def separate_leaders(scene: Scene) -> list[Step]:
     """Return steps that put the Spark leader on a host without a worker, and the ZooKeeper leader on another host."""
-    return ensemble_leader_off(scene, master_without_worker(scene)) or leader_without_worker(scene)
+    return move_zookeeper_leader_off_host(scene, master_without_worker(scene)) or move_leader_off_workers(scene)
 
 
-def leaders_together(scene: Scene) -> list[Step]:
+def colocate_leaders(scene: Scene) -> list[Step]:
     """Return steps that put the Spark leader and the ZooKeeper leader on the same host without a worker."""
-    return ensemble_leader_on(scene, master_without_worker(scene)) or leader_without_worker(scene)
+    return move_zookeeper_leader_to_host(scene, master_without_worker(scene)) or move_leader_off_workers(scene)

@@ -38,22 +38,22 @@ class Setting:
     master_user: str = "spark"
 
 
-def resolve(value: Any, hosts: Mapping[str, str]) -> Any:
+def resolve_host_placeholders(value: Any, hosts: Mapping[str, str]) -> Any:
     """Replace the host placeholders in a step with host names.
 
     They are @leader, @standby, and @seat for the host that polls the cluster during the drill. Raises StepError if a placeholder has no
     host.
     """
     if isinstance(value, str):
-        return _PART.sub(lambda found: _name(found[0], hosts), value)
+        return _PART.sub(lambda found: _host_for_placeholder(found[0], hosts), value)
     if isinstance(value, Mapping):
-        return {key: resolve(item, hosts) for key, item in value.items()}
+        return {key: resolve_host_placeholders(item, hosts) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [resolve(item, hosts) for item in value]
+        return [resolve_host_placeholders(item, hosts) for item in value]
     return value
 
 
-def _name(part: str, hosts: Mapping[str, str]) -> str:
+def _host_for_placeholder(part: str, hosts: Mapping[str, str]) -> str:
     name = hosts.get(part)
     if not name:
         words = {LEADER: "there is no leader", STANDBY: "no standby responds", SEAT: "there is no observer host"}
@@ -61,12 +61,12 @@ def _name(part: str, hosts: Mapping[str, str]) -> str:
     return name
 
 
-def hosts_by_part(leader: str | None, standbys: list[str], seat: str) -> dict[str, str]:
+def hosts_by_placeholder(leader: str | None, standbys: list[str], seat: str) -> dict[str, str]:
     """Return the host name for each placeholder, or an empty string if it has no host."""
     return {LEADER: leader or "", STANDBY: standbys[0] if standbys else "", SEAT: seat}
 
 
-def call(step: Mapping[str, Any], setting: Setting) -> Call | None:
+def build_module_call(step: Mapping[str, Any], setting: Setting) -> Call | None:
     """Return the module call for a step whose placeholders were replaced.
 
     Return None for a step that pauses or runs site.yml. Raises StepError.
@@ -79,14 +79,14 @@ def call(step: Mapping[str, Any], setting: Setting) -> Call | None:
     return maker(step, setting)
 
 
-def _place(step: Mapping[str, Any], setting: Setting) -> dict[str, Any]:
+def _rollback_arguments(step: Mapping[str, Any], setting: Setting) -> dict[str, Any]:
     """Return the module arguments that select the rollback directory and the timer type."""
     if step["where"] == LAB:
         return {"directory": setting.lab_directory, "timer": "process"}
     return {"directory": setting.directory, "timer": "systemd"}
 
 
-def _fault(step: Mapping[str, Any], setting: Setting) -> Call:
+def _build_inject_fault_call(step: Mapping[str, Any], setting: Setting) -> Call:
     arguments = {
         "state": "injected",
         "name": step["name"],
@@ -95,25 +95,25 @@ def _fault(step: Mapping[str, Any], setting: Setting) -> Call:
         "undo": step["undo"],
         "unit": step["unit"],
         "after_s": step["after_s"] or setting.undo_after_s,
-        **_place(step, setting),
+        **_rollback_arguments(step, setting),
     }
     return Call("drill_fault", arguments)
 
 
-def _undo(step: Mapping[str, Any], setting: Setting) -> Call:
-    return Call("drill_fault", {"state": "undone", "name": step["name"], "drill": setting.drill, **_place(step, setting)})
+def _build_rollback_call(step: Mapping[str, Any], setting: Setting) -> Call:
+    return Call("drill_fault", {"state": "undone", "name": step["name"], "drill": setting.drill, **_rollback_arguments(step, setting)})
 
 
-def _wait(step: Mapping[str, Any], setting: Setting) -> Call:
+def _build_wait_call(step: Mapping[str, Any], setting: Setting) -> Call:
     common = {"until": step["until"], "timeout_s": step["timeout_s"], "directory": setting.directory, "must": False}
     return Call("drill_wait", {**step["arguments"], **common})
 
 
-def _look(_step: Mapping[str, Any], setting: Setting) -> Call:
+def _build_find_leader_call(_step: Mapping[str, Any], setting: Setting) -> Call:
     return Call("drill_wait", {"until": "leads", "timeout_s": 30, "directory": setting.directory, "must": False})
 
 
-def _run(step: Mapping[str, Any], setting: Setting) -> Call:
+def _build_run_command_call(step: Mapping[str, Any], setting: Setting) -> Call:
     """Run a command as the Spark user in a transient unit, which the cleanup can stop. The output goes to <name>.log."""
     log = f"{setting.directory}/{step['name']}.log"
     unit = ["systemd-run", "--collect", f"--unit=spark-ha-drill-run-{step['name']}", f"--uid={setting.user}"]
@@ -131,20 +131,26 @@ def _run(step: Mapping[str, Any], setting: Setting) -> Call:
     return Call("ansible.legacy.command", {"argv": ["/bin/sh", "-c", pipeline], "chdir": "/"})
 
 
-_CALLS = {"fault": _fault, "undo": _undo, "wait": _wait, "look": _look, "run": _run}
+_CALLS = {
+    "fault": _build_inject_fault_call,
+    "undo": _build_rollback_call,
+    "wait": _build_wait_call,
+    "look": _build_find_leader_call,
+    "run": _build_run_command_call,
+}
 
 
-def why_failed(step: Mapping[str, Any], result: Mapping[str, Any]) -> str:
+def step_failure_reason(step: Mapping[str, Any], result: Mapping[str, Any]) -> str:
     """Return why a step failed, or an empty string if it succeeded."""
     if result.get("unreachable"):
-        return f"{step.get('host') or 'the host'} cannot be reached: {_short(result.get('msg'))}"
+        return f"{step.get('host') or 'the host'} cannot be reached: {_shorten_message(result.get('msg'))}"
     if step["do"] in ("wait", "look") and not result.get("failed") and not result.get("reached"):
-        return f"the wait for {_waited(step)} timed out after {step.get('timeout_s', 30):g} s: {_short(result.get('missing'))}"
+        return f"the wait for {_describe_wait_condition(step)} timed out after {step.get('timeout_s', 30):g} s: {_shorten_message(result.get('missing'))}"
     if step["do"] == "run" and result.get("rc"):
         return f"the command exited with {result['rc']}, see {step['name']}.log in the report directory"
     if result.get("failed") or result.get("rc"):
         message = result.get("msg") or result.get("stderr") or f"exit code {result.get('rc')}"
-        return _short(message)
+        return _shorten_message(message)
     if step["do"] == "undo" and result.get("by") == "timer":
         return "the host's timer rolled the fault back before the drill did; raise the delay, for example with -e drill_undo_after_s=900"
     return ""
@@ -162,26 +168,26 @@ _PASSED_ON = {
 }
 
 
-def site_command(program: str, playbook: str, inventory: str, options: Mapping[str, Any]) -> list[str]:
+def nested_playbook_command(program: str, playbook: str, inventory: str, options: Mapping[str, Any]) -> list[str]:
     """Return the command for a nested playbook run. `options` has the current run's parsed command line.
 
     The nested run must inherit options such as --extra-vars. Otherwise it could deploy different settings, or even different daemons.
     """
-    given = [word for name, option in _PASSED_ON.items() for value in _values(options.get(name)) for word in (option, str(value))]
+    given = [word for name, option in _PASSED_ON.items() for value in _option_values(options.get(name)) for word in (option, str(value))]
     return [program, "-i", inventory, playbook, *given]
 
 
-def _values(given: Any) -> Sequence[Any]:
+def _option_values(given: Any) -> Sequence[Any]:
     """Return an option's values as a sequence, whether the option was absent, given once or repeated."""
     return [given] if isinstance(given, str) and given else given or ()
 
 
-def _waited(step: Mapping[str, Any]) -> str:
+def _describe_wait_condition(step: Mapping[str, Any]) -> str:
     arguments = ", ".join(f"{key} {value}" for key, value in step.get("arguments", {}).items())
     return f"{step.get('until', 'leads')}{f' ({arguments})' if arguments else ''}"
 
 
-def ends_drill(step: Mapping[str, Any], why: str) -> bool:
+def should_abort_drill(step: Mapping[str, Any], why: str) -> bool:
     """Return whether a step's failure (`why`) aborts the drill. If not, the drill continues and is evaluated as usual."""
     if not why:
         return False
@@ -190,9 +196,11 @@ def ends_drill(step: Mapping[str, Any], why: str) -> bool:
     return not (step["do"] == "run" and step["may_fail"])
 
 
-def step_record(step: Mapping[str, Any], begin: float, end: float, result: Mapping[str, Any], why: str) -> dict[str, Any]:
+def build_step_record(step: Mapping[str, Any], begin: float, end: float, result: Mapping[str, Any], why: str) -> dict[str, Any]:
     """Return a step's record for steps.jsonl. `begin` and `end` are Unix times on the controller, and `at` is the host's time."""
-    what = step.get("what") or step.get("why") or (_waited(step) if step["do"] in ("wait", "look") else step.get("name", ""))
+    what = (
+        step.get("what") or step.get("why") or (_describe_wait_condition(step) if step["do"] in ("wait", "look") else step.get("name", ""))
+    )
     line = {"kind": "step", "do": step["do"], "name": step.get("name") or step.get("until", ""), "host": step.get("host", ""), "what": what}
     line |= {"where": step.get("where", ""), "begin": begin, "end": end, "ok": not why, "error": why or None}
     line |= {"at": result.get("at"), "pid": result.get("pid")}
@@ -216,7 +224,7 @@ class Clock:
     wall: float
     controller: float
 
-    def of_controller(self, at: float) -> float:
+    def controller_to_observer_time(self, at: float) -> float:
         """Convert a controller timestamp to the monotonic clock of the host that polls the cluster.
 
         The result is exact if the wall clocks of the two machines agree. Otherwise it is off by the delay between the two clock readings.
@@ -225,12 +233,17 @@ class Clock:
         return self.monotonic + at - (self.wall if 0 <= late <= SLACK_S else self.controller)
 
 
-def on_seat_clock(lines: list[dict[str, Any]], clock: Clock) -> list[dict[str, Any]]:
+def convert_to_observer_clock(lines: list[dict[str, Any]], clock: Clock) -> list[dict[str, Any]]:
     """Convert each record's `begin` and `end` to the monotonic clock of the host that polls the cluster. `at` is left unchanged."""
     return [
-        {**line, "begin": round(clock.of_controller(line["begin"]), 4), "end": round(clock.of_controller(line["end"]), 4)} for line in lines
+        {
+            **line,
+            "begin": round(clock.controller_to_observer_time(line["begin"]), 4),
+            "end": round(clock.controller_to_observer_time(line["end"]), 4),
+        }
+        for line in lines
     ]
 
 
-def _short(value: Any, limit: int = 400) -> str:
+def _shorten_message(value: Any, limit: int = 400) -> str:
     return " ".join(str(value or "no message").split())[:limit]

@@ -10,7 +10,7 @@ from dataclasses import replace
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Fault, Pause, Refusal, Run, Scene, Step
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import waits as wait_steps
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.masters import no_master
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.masters import faults_that_kill_all_masters
 
 #: How long drivers are submitted in the submissions_during_outage drill, in seconds. The masters restart halfway through.
 OUTAGE_S = 20
@@ -21,11 +21,11 @@ SUPERVISED_S = 60.0
 BLOCKERS_MAX = 64
 
 
-def program(scene: Scene, command: str, *options: str) -> tuple[str, ...]:
+def work_script_command(scene: Scene, command: str, *options: str) -> tuple[str, ...]:
     """Return the command line for a work.py command on the observer host."""
     of = scene.settings
     return (
-        *scene.python,
+        *scene.python_command,
         f"{of['drill_dir']}/work.py",
         command,
         f"--out={of['work_file']}",
@@ -63,89 +63,99 @@ done
 _HERE = "/run/spark-ha-drill-here"
 
 
-def _search(mark: str) -> str:
+def _pgrep_pattern(mark: str) -> str:
     """Return a pgrep pattern that matches `mark`, such as "[k]ey" for "key". The brackets keep pgrep from matching the calling shell."""
     return f"[{mark[0]}]{mark[1:]}"
 
 
-def _begun(scene: Scene, host: str, mark: str) -> Fault:
+def _wait_for_driver_restart_step(scene: Scene, host: str, mark: str) -> Fault:
     """Return a step that waits until the supervised driver has been restarted once. It does nothing if the driver is not on `host`.
 
     The step injects no fault. It has the type Fault because only that step type can run commands on an arbitrary host.
     """
-    wait = faults.shell(_BEGUN + _SECOND_START, _search(mark), str(scene.settings.get("ran_file", "")), faults.NOT_HERE)
+    wait = faults.shell_command(_BEGUN + _SECOND_START, _pgrep_pattern(mark), str(scene.settings.get("ran_file", "")), faults.NOT_HERE)
     what = "wait for the supervised driver's second attempt"
-    return Fault(faults.name_of("begun-worker", host), host, what, (wait,), (("true",),), unit=scene.unit(faults.WORKER))
+    return Fault(faults.fault_name("begun-worker", host), host, what, (wait,), (("true",),), unit=scene.systemd_unit_name(faults.WORKER))
 
 
-def _found(scene: Scene, host: str, mark: str) -> Fault:
+def _mark_driver_host_step(scene: Scene, host: str, mark: str) -> Fault:
     """Return a step that creates a marker file on `host` if the supervised driver runs there. Despite its type, it injects no fault.
 
     These steps must run on all workers before any worker is killed. Otherwise the restarted driver could be found on a second host.
     """
-    search = _search(mark)
-    ask = faults.shell(_FOUND + _SECOND_START, search, str(scene.settings.get("ran_file", "")), faults.NOT_HERE, _HERE)
+    search = _pgrep_pattern(mark)
+    ask = faults.shell_command(_FOUND + _SECOND_START, search, str(scene.settings.get("ran_file", "")), faults.NOT_HERE, _HERE)
     forget = ("rm", "-f", _HERE)
     what = "find the worker that runs the driver"
-    return Fault(faults.name_of("found-worker", host), host, what, (ask,), (forget,), unit=scene.unit(faults.WORKER))
+    return Fault(faults.fault_name("found-worker", host), host, what, (ask,), (forget,), unit=scene.systemd_unit_name(faults.WORKER))
 
 
-def _where_found(fault: Fault) -> Fault:
+def _restrict_to_driver_host(fault: Fault) -> Fault:
     """Return a copy of the fault that takes effect only on a host with the marker file _HERE.
 
     The drill must kill the worker that runs a certain driver, but that worker is unknown during planning. The fault is therefore planned
     for every worker, and an earlier step creates the marker file on the driver's host.
     """
     guard = 'here=$1; said=$2; shift 2; [ -e "$here" ] || { echo "$said"; exit 0; }; exec "$@"'
-    return replace(fault, inject=tuple(faults.shell(guard, _HERE, faults.NOT_HERE, *command) for command in fault.inject))
+    return replace(fault, inject=tuple(faults.shell_command(guard, _HERE, faults.NOT_HERE, *command) for command in fault.inject))
 
 
-def driver_supervise(scene: Scene) -> list[Step]:
+def supervised_driver_steps(scene: Scene) -> list[Step]:
     """Kill the leader, then kill the worker that runs a supervised driver. The driver must restart on another worker."""
     what = "SIGKILL of all processes of the supervised driver's worker, which is kept down"
     # This is the key that work.py gives the driver. It appears in the driver's command line.
     mark = f"{scene.settings['key']}-supervised-1"
-    down = [_where_found(faults.hold_down(scene, faults.WORKER, name, "all", what)) for name in scene.workers]
-    submit = program(scene, "supervise", f"--work-s={SUPERVISED_S:g}")
+    down = [
+        _restrict_to_driver_host(faults.build_kill_and_keep_down_fault(scene, faults.WORKER, name, "all", what)) for name in scene.workers
+    ]
+    submit = work_script_command(scene, "supervise", f"--work-s={SUPERVISED_S:g}")
     return [
         Run("supervise", submit, may_fail=False, what="submit a supervised driver"),
-        *(_begun(scene, name, mark) for name in (scene.workers if scene.daemons == "apache" else ())),
-        faults.kill(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
-        wait_steps.other_leader(scene),
-        *(_found(scene, name, mark) for name in scene.workers),
+        *(_wait_for_driver_restart_step(scene, name, mark) for name in (scene.workers if scene.daemons == "apache" else ())),
+        faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
+        wait_steps.wait_for_other_leader(scene),
+        *(_mark_driver_host_step(scene, name, mark) for name in scene.workers),
         *down,
-        Run("wait", program(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
-        *(faults.undo(one, "the worker is started") for one in down),
-        wait_steps.workers(scene, len(scene.workers)),
-        wait_steps.standby(scene.leader),
+        Run("wait", work_script_command(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
+        *(faults.build_rollback_step(one, "the worker is started") for one in down),
+        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.wait_for_standby(scene.leader),
         Pause(3, "the cluster has recovered"),
     ]
 
 
-def submissions_during_outage(scene: Scene) -> list[Step]:
+def submissions_during_outage_steps(scene: Scene) -> list[Step]:
     """Submit drivers while all masters are down. The masters return before the clients time out."""
-    down = no_master(scene)
+    down = faults_that_kill_all_masters(scene)
     return [
         *down,
-        Run("outage", program(scene, "outage", f"--seconds={OUTAGE_S}"), background=True, timeout_s=300, what="start submitting drivers"),
+        Run(
+            "outage",
+            work_script_command(scene, "outage", f"--seconds={OUTAGE_S}"),
+            background=True,
+            timeout_s=300,
+            what="start submitting drivers",
+        ),
         Pause(OUTAGE_S / 2, "drivers are submitted during the outage"),
-        *(faults.undo(one, "the master is started") for one in down),
-        wait_steps.leader(scene),
-        wait_steps.workers(scene, len(scene.workers)),
+        *(faults.build_rollback_step(one, "the master is started") for one in down),
+        wait_steps.wait_for_leader(scene),
+        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
         Pause(OUTAGE_S / 2, "the pending submissions are accepted"),
-        Run("wait", program(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
+        Run("wait", work_script_command(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
     ]
 
 
-def queued_drivers_survive(scene: Scene) -> list[Step]:
+def queued_drivers_survive_steps(scene: Scene) -> list[Step]:
     """Kill the leader while drivers are queued, then free capacity. Raise Refusal if there are too many workers to fill."""
     if len(scene.workers) > BLOCKERS_MAX:
         raise Refusal(f"the cluster has {len(scene.workers)} workers; the drill can fill at most {BLOCKERS_MAX}, with one driver each")
     return [
-        Run("queue", program(scene, "queue"), may_fail=False, what="fill all workers and queue drivers"),
-        faults.kill(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
-        wait_steps.other_leader(scene),
-        wait_steps.workers(scene, len(scene.workers)),
-        Run("release", program(scene, "release", "--timeout-s=200"), timeout_s=240, what="free capacity for the queued drivers"),
-        wait_steps.standby(scene.leader),
+        Run("queue", work_script_command(scene, "queue"), may_fail=False, what="fill all workers and queue drivers"),
+        faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
+        wait_steps.wait_for_other_leader(scene),
+        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        Run(
+            "release", work_script_command(scene, "release", "--timeout-s=200"), timeout_s=240, what="free capacity for the queued drivers"
+        ),
+        wait_steps.wait_for_standby(scene.leader),
     ]

@@ -22,8 +22,8 @@ grep -qx held load.response
 """
 
 
-def hold_job(scene: Scene, stage: str, host: str) -> Run:
+def hold_job_until_fault_step(scene: Scene, stage: str, host: str) -> Run:
     """Return a step that waits until a job is held. The step aborts the drill if the test application has no executor on `host`."""
-    request = json.dumps({"stage": stage, "addresses": [host, scene.called(host)]})
-    command = faults.shell(_REQUEST, str(scene.settings["drill_dir"]), request)
+    request = json.dumps({"stage": stage, "addresses": [host, scene.spark_address_of_host(host)]})
+    command = faults.shell_command(_REQUEST, str(scene.settings["drill_dir"]), request)
     return Run("hold", command, may_fail=False, timeout_s=_TIMEOUT_S, what=_DESCRIPTIONS[stage].format(host=host))

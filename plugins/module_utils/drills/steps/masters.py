@@ -13,64 +13,71 @@ ROUNDS = 3
 RESTARTS = 2
 
 
-def standby_kill(scene: Scene) -> list[Step]:
+def standby_kill_steps(scene: Scene) -> list[Step]:
     """Kill a standby. The leader must not be affected."""
     host = scene.standbys[0]
     return [
-        faults.kill(scene, faults.MASTER, host, "SIGKILL of a standby master"),
+        faults.build_kill_fault(scene, faults.MASTER, host, "SIGKILL of a standby master"),
         Pause(5, "allow time for the dead standby to be removed from the election"),
-        wait_steps.standby(host),
+        wait_steps.wait_for_standby(host),
     ]
 
 
-def rolling_outage(scene: Scene) -> list[Step]:
+def rolling_outage_steps(scene: Scene) -> list[Step]:
     """Kill the current leader three times. Each killed master restarts after another master takes over."""
     steps: list[Step] = []
     for turn in range(1, ROUNDS + 1):
         what = f"SIGKILL of the leading master, {turn} of {ROUNDS}, which is kept down"
         # Fault names must be unique and normally include the host name. Here the host is the placeholder LEADER, which is resolved only
         # when the step runs. The round number makes the name unique instead.
-        down = replace(faults.hold_down(scene, faults.MASTER, LEADER, what=what), name=f"rolling-{turn}")
+        down = replace(faults.build_kill_and_keep_down_fault(scene, faults.MASTER, LEADER, what=what), name=f"rolling-{turn}")
         steps += [
             Look(),
             down,
-            wait_steps.other_leader(scene, LEADER),
+            wait_steps.wait_for_other_leader(scene, LEADER),
             Pause(5, "two masters are left"),
-            faults.undo(down, "the killed master is started"),
+            faults.build_rollback_step(down, "the killed master is started"),
             # Wait for the master to return. Otherwise a later round could kill the last master.
             Wait("status", wait_steps.START_S, {"host": LEADER, "status": "STANDBY"}, must=True),
-            wait_steps.more_work("submissions", 1),  # The checks need an accepted submission after each leader change.
+            wait_steps.wait_for_jobs_or_submissions("submissions", 1),  # The checks need an accepted submission after each leader change.
         ]
     return steps
 
 
-def no_master(scene: Scene) -> list[Fault]:
+def faults_that_kill_all_masters(scene: Scene) -> list[Fault]:
     """Return faults that kill all masters. The standbys are killed first, so that none of them takes over."""
     return [
-        faults.hold_down(scene, faults.MASTER, name, what=f"SIGKILL of the master on {name}, which is kept down", after_s=faults.SOON_S)
+        faults.build_kill_and_keep_down_fault(
+            scene, faults.MASTER, name, what=f"SIGKILL of the master on {name}, which is kept down", after_s=faults.SOON_S
+        )
         for name in (*(name for name in scene.masters if name != scene.leader), scene.leader)
     ]
 
 
-def all_masters_down(scene: Scene) -> list[Step]:
+def all_masters_down_steps(scene: Scene) -> list[Step]:
     """Kill all masters and restart them after 10 s."""
-    down = no_master(scene)
-    return [*down, Pause(10, "there is no master"), *(faults.undo(one, "the master is started") for one in down), wait_steps.leader(scene)]
+    down = faults_that_kill_all_masters(scene)
+    return [
+        *down,
+        Pause(10, "there is no master"),
+        *(faults.build_rollback_step(one, "the master is started") for one in down),
+        wait_steps.wait_for_leader(scene),
+    ]
 
 
-def single_master_restart(scene: Scene) -> list[Step]:
+def single_master_restart_steps(scene: Scene) -> list[Step]:
     """Kill the only master twice. systemd restarts it."""
     steps: list[Step] = []
     for turn in range(1, RESTARTS + 1):
-        down = faults.kill(scene, faults.MASTER, scene.leader, f"SIGKILL of the only master, {turn} of {RESTARTS}")
+        down = faults.build_kill_fault(scene, faults.MASTER, scene.leader, f"SIGKILL of the only master, {turn} of {RESTARTS}")
         steps += [
             replace(down, name=f"{down.name[:60]}-{turn}"),
             # Right after the kill, the latest poll may still show the master as ALIVE. Pause first, so that the next step does not mistake
             # that poll for a recovery.
             Pause(2, "the process is gone"),
-            wait_steps.leader(scene, scene.leader),
-            wait_steps.workers(scene, len(scene.workers)),
-            wait_steps.more_work("submissions", 1),  # The checks need an accepted submission after each restart.
+            wait_steps.wait_for_leader(scene, scene.leader),
+            wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+            wait_steps.wait_for_jobs_or_submissions("submissions", 1),  # The checks need an accepted submission after each restart.
             Pause(3, "the master leads again"),
         ]
     return steps

@@ -10,49 +10,51 @@ START_S = 120.0
 TAKEN_OVER_S = 30.0
 
 
-def patience(scene: Scene) -> float:
+def recovery_timeout_s(scene: Scene) -> float:
     """Return the recovery timeout, after which the drill continues even if the cluster has not recovered."""
     return float(scene.settings.get("recover_s", 180))
 
 
-def other_leader(scene: Scene, not_host: str = "") -> Wait:
+def wait_for_other_leader(scene: Scene, not_host: str = "") -> Wait:
     """Wait until a master other than `not_host` leads. The default for `not_host` is the original leader.
 
     Some drills keep the old leader down until this wait ends. The timeout is short so that a failed takeover does not cause a long outage.
     """
-    return Wait("leads", min(patience(scene), float(scene.settings["session_s"]) + TAKEN_OVER_S), {"not_host": not_host or scene.leader})
+    return Wait(
+        "leads", min(recovery_timeout_s(scene), float(scene.settings["session_s"]) + TAKEN_OVER_S), {"not_host": not_host or scene.leader}
+    )
 
 
-def leader(scene: Scene, host: str = "") -> Wait:
+def wait_for_leader(scene: Scene, host: str = "") -> Wait:
     """Wait until `host` leads, or any master if `host` is empty."""
-    return Wait("leads", patience(scene), {"host": host} if host else {})
+    return Wait("leads", recovery_timeout_s(scene), {"host": host} if host else {})
 
 
-def standby(host: str, must: bool = False) -> Wait:
+def wait_for_standby(host: str, must: bool = False) -> Wait:
     """Wait until the master on `host` reports STANDBY."""
     return Wait("status", START_S, {"host": host, "status": "STANDBY"}, must)
 
 
-def workers(scene: Scene, count: int, timeout_s: float = 0.0) -> Wait:
+def wait_for_worker_count(scene: Scene, count: int, timeout_s: float = 0.0) -> Wait:
     """Wait until the leader lists exactly `count` ALIVE workers."""
-    return Wait("workers", timeout_s or patience(scene), {"count": count})
+    return Wait("workers", timeout_s or recovery_timeout_s(scene), {"count": count})
 
 
-def serving(count: int) -> Wait:
+def wait_for_zookeeper_servers(count: int) -> Wait:
     """Wait until exactly `count` ZooKeeper servers are serving."""
     return Wait("servers", START_S, {"serving": count})
 
 
-def no_leader(seconds: float) -> Wait:
+def wait_until_leaderless(seconds: float) -> Wait:
     """Wait until no master has reported ALIVE for `seconds`."""
     return Wait("nobody", seconds + 60, {"s": seconds})
 
 
-def executors_moved(scene: Scene, host: str) -> Wait:
+def wait_until_executors_moved(scene: Scene, host: str) -> Wait:
     """Wait until all executors of the test application run on hosts other than `host`."""
-    return Wait("moved", START_S, {"places": list(dict.fromkeys([host, scene.called(host)]))})
+    return Wait("moved", START_S, {"places": list(dict.fromkeys([host, scene.spark_address_of_host(host)]))})
 
 
-def more_work(part: str, count: int, timeout_s: float = 60.0) -> Wait:
+def wait_for_jobs_or_submissions(part: str, count: int, timeout_s: float = 60.0) -> Wait:
     """Wait for `count` more completed jobs or acknowledged submissions. `part` is "jobs" or "submissions"."""
     return Wait(part, timeout_s, {"more": count})

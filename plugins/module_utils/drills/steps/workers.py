@@ -8,7 +8,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps i
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import waits as wait_steps
 
 
-def chosen_worker(scene: Scene) -> str:
+def choose_target_worker(scene: Scene) -> str:
     """Return the worker host on which to inject the fault.
 
     Use the worker named in the settings, if there is one. Otherwise prefer a host without a master, then a host with a standby.
@@ -19,12 +19,12 @@ def chosen_worker(scene: Scene) -> str:
     return ranked[0]
 
 
-def _down(scene: Scene, host: str) -> Fault:
+def _build_worker_kill_fault(scene: Scene, host: str) -> Fault:
     what = "SIGKILL of all processes of a worker's unit, which is kept down"
-    return faults.hold_down(scene, faults.WORKER, host, "all", what)
+    return faults.build_kill_and_keep_down_fault(scene, faults.WORKER, host, "all", what)
 
 
-def _missed_s(scene: Scene) -> float:
+def _loss_detection_timeout_s(scene: Scene) -> float:
     """Return how long to wait for the leader to detect an unresponsive worker.
 
     The leader checks for dead workers once per worker timeout, so detection can take two worker timeouts.
@@ -32,87 +32,94 @@ def _missed_s(scene: Scene) -> float:
     return 2 * float(scene.settings["worker_timeout_s"]) + 20
 
 
-def _back(scene: Scene) -> list[Step]:
-    return [wait_steps.workers(scene, len(scene.workers)), Pause(3, "all workers are running")]
+def _wait_for_all_workers_steps(scene: Scene) -> list[Step]:
+    return [wait_steps.wait_for_worker_count(scene, len(scene.workers)), Pause(3, "all workers are running")]
 
 
-def _until_missed(scene: Scene, fault: Fault, undone: str) -> list[Step]:
+def _worker_outage_steps(scene: Scene, fault: Fault, undone: str) -> list[Step]:
     """Keep a worker down until the leader detects the loss and the executors have moved, then roll back the fault."""
     return [
         fault,
-        wait_steps.workers(scene, len(scene.workers) - 1, _missed_s(scene)),
-        wait_steps.executors_moved(scene, chosen_worker(scene)),
+        wait_steps.wait_for_worker_count(scene, len(scene.workers) - 1, _loss_detection_timeout_s(scene)),
+        wait_steps.wait_until_executors_moved(scene, choose_target_worker(scene)),
         Pause(3, "the lost work runs on other workers"),
-        faults.undo(fault, undone),
-        *_back(scene),
+        faults.build_rollback_step(fault, undone),
+        *_wait_for_all_workers_steps(scene),
     ]
 
 
-def worker_kill(scene: Scene) -> list[Step]:
+def worker_kill_steps(scene: Scene) -> list[Step]:
     """Kill a worker with its executors and drivers, and keep it down until its work has moved."""
-    return _until_missed(scene, _down(scene, chosen_worker(scene)), "the worker is started")
+    return _worker_outage_steps(scene, _build_worker_kill_fault(scene, choose_target_worker(scene)), "the worker is started")
 
 
-def worker_restart(scene: Scene) -> list[Step]:
+def worker_restart_steps(scene: Scene) -> list[Step]:
     """Restart a worker with systemctl."""
-    return [faults.restart(scene, faults.WORKER, chosen_worker(scene), "a worker is restarted"), *_back(scene)]
+    return [
+        faults.build_restart_fault(scene, faults.WORKER, choose_target_worker(scene), "a worker is restarted"),
+        *_wait_for_all_workers_steps(scene),
+    ]
 
 
-def worker_main_kill(scene: Scene) -> list[Step]:
+def main_process_kill_steps(scene: Scene) -> list[Step]:
     """Kill only the worker's main process. systemd restarts it."""
     return [
-        faults.kill(scene, faults.WORKER, chosen_worker(scene), "SIGKILL of a worker's main process"),
+        faults.build_kill_fault(scene, faults.WORKER, choose_target_worker(scene), "SIGKILL of a worker's main process"),
         Pause(5, "systemd restarts the worker"),
-        *_back(scene),
+        *_wait_for_all_workers_steps(scene),
     ]
 
 
-def worker_power_cut(scene: Scene) -> list[Step]:
+def worker_power_cut_steps(scene: Scene) -> list[Step]:
     """Cut the power of a worker's host, and restore it after the leader detects the loss."""
-    return _until_missed(scene, faults.power_cut(chosen_worker(scene), "a worker's host loses power"), "the host is switched on")
+    return _worker_outage_steps(
+        scene, faults.build_power_cut_fault(choose_target_worker(scene), "a worker's host loses power"), "the host is switched on"
+    )
 
 
-def worker_freeze(scene: Scene) -> list[Step]:
+def worker_freeze_steps(scene: Scene) -> list[Step]:
     """Freeze a worker's host, and resume it after the leader detects the loss."""
-    return _until_missed(scene, faults.freeze(chosen_worker(scene)), "the host is resumed")
+    return _worker_outage_steps(scene, faults.build_host_freeze_fault(choose_target_worker(scene)), "the host is resumed")
 
 
-def leader_and_worker_loss(scene: Scene) -> list[Step]:
+def leader_and_worker_loss_steps(scene: Scene) -> list[Step]:
     """Kill the leader and a worker together, and keep the worker down.
 
     The drill tests whether the new leader detects the dead worker, so the old leader must not detect it first. The worker is therefore
     paused, which keeps its connections open, and is killed only after the leader.
     """
-    host = chosen_worker(scene)
-    silent = faults.hang(scene, faults.WORKER, host, what="SIGSTOP of all processes of a worker's unit", whom="all")
-    down = _down(scene, host)
+    host = choose_target_worker(scene)
+    silent = faults.build_hang_fault(scene, faults.WORKER, host, what="SIGSTOP of all processes of a worker's unit", whom="all")
+    down = _build_worker_kill_fault(scene, host)
     return [
         silent,
-        faults.kill(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
+        faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
         down,
-        wait_steps.other_leader(scene),
-        wait_steps.standby(scene.leader),
-        wait_steps.workers(scene, len(scene.workers) - 1, _missed_s(scene)),
-        wait_steps.executors_moved(scene, host),
-        faults.undo(silent, "SIGCONT"),
-        faults.undo(down, "the worker is started"),
-        *_back(scene),
+        wait_steps.wait_for_other_leader(scene),
+        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.wait_for_worker_count(scene, len(scene.workers) - 1, _loss_detection_timeout_s(scene)),
+        wait_steps.wait_until_executors_moved(scene, host),
+        faults.build_rollback_step(silent, "SIGCONT"),
+        faults.build_rollback_step(down, "the worker is started"),
+        *_wait_for_all_workers_steps(scene),
     ]
 
 
-def all_but_standby(scene: Scene) -> list[Step]:
+def kill_all_but_standby_steps(scene: Scene) -> list[Step]:
     """Kill the leader and all workers. After a standby has taken over, restart the workers and then the old leader."""
-    leader = faults.hold_down(scene, faults.MASTER, scene.leader, what="SIGKILL of the leading master, which is kept down")
-    down = [_down(scene, name) for name in scene.workers]
+    leader = faults.build_kill_and_keep_down_fault(
+        scene, faults.MASTER, scene.leader, what="SIGKILL of the leading master, which is kept down"
+    )
+    down = [_build_worker_kill_fault(scene, name) for name in scene.workers]
     return [
         leader,
         *down,
-        wait_steps.other_leader(scene),
+        wait_steps.wait_for_other_leader(scene),
         Pause(10, "the leader has no workers"),
-        *(faults.undo(one, "the worker is started") for one in down),
-        wait_steps.workers(scene, len(scene.workers)),
-        faults.undo(leader, "the old leader is started"),
-        wait_steps.standby(scene.leader),
+        *(faults.build_rollback_step(one, "the worker is started") for one in down),
+        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        faults.build_rollback_step(leader, "the old leader is started"),
+        wait_steps.wait_for_standby(scene.leader),
         Pause(3, "the cluster has recovered"),
     ]
 
@@ -120,33 +127,33 @@ def all_but_standby(scene: Scene) -> list[Step]:
 # --- Setup steps, and the hosts on which each fault kills executors ---
 
 
-def leaders_on_other_hosts(scene: Scene) -> list[Step]:
+def move_leaders_off_target_host(scene: Scene) -> list[Step]:
     """Return steps that move the Spark leader and the ZooKeeper leader off the target worker's host."""
-    host = chosen_worker(scene)
+    host = choose_target_worker(scene)
     if host == scene.leader:
         return [*steps_before.move_leadership(scene, scene.standbys[0])]
-    return [*steps_before.ensemble_leader_off(scene, host)]
+    return [*steps_before.move_zookeeper_leader_off_host(scene, host)]
 
 
-def lost_worker(scene: Scene) -> tuple[str, ...]:
+def target_worker_hosts(scene: Scene) -> tuple[str, ...]:
     """Return the target worker, for faults that kill its executors and drivers."""
-    return (chosen_worker(scene),)
+    return (choose_target_worker(scene),)
 
 
-def lost_apache_worker(scene: Scene) -> tuple[str, ...]:
+def target_worker_if_apache(scene: Scene) -> tuple[str, ...]:
     """Return the hosts that lose their executors when only the worker daemon stops.
 
     With the Apache daemons, this is the target worker, because executors exit with their worker. With sparkd, executors keep running.
     """
-    return (chosen_worker(scene),) if scene.daemons == "apache" else ()
+    return (choose_target_worker(scene),) if scene.daemons == "apache" else ()
 
 
-def lost_workers(scene: Scene) -> tuple[str, ...]:
+def all_worker_hosts(scene: Scene) -> tuple[str, ...]:
     """Return all workers."""
     return tuple(scene.workers)
 
 
-def lost_by_restart(scene: Scene) -> tuple[str, ...]:
+def all_workers_if_apache(scene: Scene) -> tuple[str, ...]:
     """Return the hosts that lose their executors when the master moves to another host.
 
     Apache workers get the master URL on their command line, so they must all restart. With sparkd, no executors are lost.
@@ -154,6 +161,6 @@ def lost_by_restart(scene: Scene) -> tuple[str, ...]:
     return tuple(scene.workers) if scene.daemons == "apache" else ()
 
 
-def lost_leader(scene: Scene) -> tuple[str, ...]:
+def leader_host_if_worker(scene: Scene) -> tuple[str, ...]:
     """Return the leader's host if it also runs a worker."""
     return tuple(name for name in scene.workers if name == scene.leader)

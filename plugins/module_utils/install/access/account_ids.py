@@ -27,7 +27,7 @@ SUBMIT_GID = AccountId("group", "spark_submit_gid", "spark_submit_group", 378)
 ALL = (SPARK_UID, SPARK_GID, SUBMIT_GID)
 
 
-def select(account: AccountId, configured: int, existing: Collection[int]) -> int:
+def select_id(account: AccountId, configured: int, existing: Collection[int]) -> int:
     """Return the id for hosts that lack the account, given its ids on the other hosts. With 0, each host allocates an id."""
     if configured:
         return configured
@@ -36,12 +36,12 @@ def select(account: AccountId, configured: int, existing: Collection[int]) -> in
     return min(existing) if len(set(existing)) == 1 else 0
 
 
-def holder_query(account: AccountId, number: int) -> str:
+def id_owner_query(account: AccountId, number: int) -> str:
     """Return the command that prints the entry of the user or group with an id."""
     return shlex.join(["getent", "passwd" if account.kind == "user" else "group", str(number)])
 
 
-def holder(output: str, number: int) -> str:
-    """Return the name of the account in the output of `holder_query`, or an empty string if the id is free."""
+def parse_id_owner(output: str, number: int) -> str:
+    """Return the name of the account in the output of `id_owner_query`, or an empty string if the id is free."""
     entries = [line.strip().split(":") for line in output.splitlines()]
     return next((entry[0] for entry in entries if entry[2:3] == [str(number)]), "")

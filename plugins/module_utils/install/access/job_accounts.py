@@ -34,7 +34,7 @@ class Host:
     groups_of: Callable[[struct_passwd], Collection[int]]
 
 
-def creation(host: Host, account: Account, retired: Collection[int]) -> list[Command]:
+def account_creation_commands(host: Host, account: Account, retired: Collection[int]) -> list[Command]:
     """Return the commands that create an account. Raises ValueError if its name or its id is taken."""
     name, uid, commands = account.name, account.uid, []
     user, group = host.user(name), host.group(name)
@@ -62,13 +62,13 @@ def creation(host: Host, account: Account, retired: Collection[int]) -> list[Com
     return commands
 
 
-def locking(host: Host, retired: Collection[int]) -> list[Command]:
+def account_lock_commands(host: Host, retired: Collection[int]) -> list[Command]:
     """Return the commands that disable the created accounts of removed users, because a job can install an ssh key in its home."""
     users = [user for user in map(host.user, retired) if user and user.pw_gecos == COMMENT and user.pw_shell != NO_LOGIN]
     return [["usermod", "--expiredate", "1", "--shell", NO_LOGIN, user.pw_name] for user in users]
 
 
-def usable(host: Host, accounts: Sequence[Account], daemons: Collection[str], required: bool) -> list[Account]:
+def select_usable_accounts(host: Host, accounts: Sequence[Account], daemons: Collection[str], required: bool) -> list[Account]:
     """Return the accounts without the existing accounts that the host lacks. Raises ValueError if an account would not isolate its user.
 
     `daemons` has the names of the daemons' users and groups. `required` is true on a worker, which needs every account.
@@ -98,7 +98,9 @@ def usable(host: Host, accounts: Sequence[Account], daemons: Collection[str], re
     return [account for account in accounts if account not in missing]
 
 
-def memberships(host: Host, accounts: Sequence[Account], jobs_group: str, submit_group: str, spark_user: str) -> list[Command]:
+def group_membership_commands(
+    host: Host, accounts: Sequence[Account], jobs_group: str, submit_group: str, spark_user: str
+) -> list[Command]:
     """Return the commands that make the accounts the only members of the jobs group, and remove them from the submit group.
 
     Members of the submit group can read the shared secret. The launcher's role manages the membership of `spark_user`. Raises ValueError.

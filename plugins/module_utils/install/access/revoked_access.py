@@ -10,25 +10,25 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import codec, revocations
 
 
-def parse(*texts: str) -> dict[str, revocations.Revocation]:
+def parse_revocations(*texts: str) -> dict[str, revocations.Revocation]:
     """Return the revocations in JSON lists by record id. Expired ones are kept, so that the result does not depend on the time."""
     known: dict[str, revocations.Revocation] = {}
     for text in filter(None, texts):
         with contextlib.suppress(ValueError, TypeError):  # The master that has a damaged file logs the error.
-            revocations.merge(known, [codec.decode(revocations.Revocation, record) for record in json.loads(text)], 0)
+            revocations.merge_revocations(known, [codec.decode(revocations.Revocation, record) for record in json.loads(text)], 0)
     return known
 
 
-def merged(*texts: str) -> str:
+def merge_revocation_lists(*texts: str) -> str:
     """Return the revocations of several JSON lists as one list, or an empty string if there are none."""
-    records = [codec.encode(one) for _, one in sorted(parse(*texts).items())]
+    records = [codec.encode(one) for _, one in sorted(parse_revocations(*texts).items())]
     return json.dumps(records) if records else ""
 
 
-def login_names(known: Iterable[Mapping[str, str]]) -> set[str]:
+def current_and_former_users(known: Iterable[Mapping[str, str]]) -> set[str]:
     """Return the names that are or were in spark_web_users, given the hosts' secrets."""
     names: set[str] = set()
     for host in known:
-        listed = users_file.parse(host.get("users", ""))
+        listed = users_file.parse_users_file(host.get("users", ""))
         names |= listed.removed | (listed.users.keys() - ({"admin"} if host.get("admin") else set()))
     return names

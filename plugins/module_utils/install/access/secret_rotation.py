@@ -27,13 +27,13 @@ class Step:
     accepted: tuple[str, ...] = ()
 
 
-def _accepted_by(secrets: Mapping[str, str]) -> list[str]:
+def _accepted_secrets(secrets: Mapping[str, str]) -> list[str]:
     values = [value.strip() for value in secrets.get("cluster_accepted", "").split(SEPARATOR)]
     # Stored by 0.6.0 or earlier: a new cluster secret beside the list of an earlier rotation.
     return values if secrets["cluster"] in values else []
 
 
-def plan(known: Sequence[Mapping[str, str]], requested: str, substitute: str = "") -> list[Step]:
+def plan_steps(known: Sequence[Mapping[str, str]], requested: str, substitute: str = "") -> list[Step]:
     """Return one step if the cluster secret stays the same, and otherwise the three steps of a rotation.
 
     `known` has the hosts' secrets without outdated values, and at least one cluster secret. `requested` is the secret from the inventory or
@@ -41,7 +41,7 @@ def plan(known: Sequence[Mapping[str, str]], requested: str, substitute: str = "
     """
     current_hosts = [secrets for secrets in known if secrets.get("cluster")]
     sent = current_hosts[0]["cluster"]
-    lists = [_accepted_by(secrets) for secrets in current_hosts]
+    lists = [_accepted_secrets(secrets) for secrets in current_hosts]
     # A secret that any master has stopped accepting is no longer sent, and must not become valid again.
     in_use = [value for value in lists[0] if all(value in accepted for accepted in lists)]
     pending = [accepted[-1] for accepted in lists if accepted]
@@ -53,14 +53,14 @@ def plan(known: Sequence[Mapping[str, str]], requested: str, substitute: str = "
     return [Step(sent, accepted), Step(newest, accepted), Step(newest)]
 
 
-def obstacles(reports: Mapping[str, Mapping[str, Any] | None], version: int, stage: Stage) -> list[str]:
+def describe_stage_blockers(reports: Mapping[str, Mapping[str, Any] | None], version: int, stage: Stage) -> list[str]:
     """Return the reasons why the connected daemons have not all reached a stage for the secret with this version.
 
     `reports` has the rotation report of each master that responded, by endpoint. The report is None if the response was an error.
     """
     current = [report for report in reports.values() if report is not None]
     leader = next((report for report in current if report["leads"]), None)
-    masters = [endpoint for endpoint, report in reports.items() if not _has_reached(report, version, stage)]
+    masters = [endpoint for endpoint, report in reports.items() if not _has_reached_stage(report, version, stage)]
     reasons = [f"the master at {endpoint} does not {VERBS[stage]}" for endpoint in masters]
     if leader is None:
         return reasons or ["no master is the leader"]
@@ -74,7 +74,7 @@ def obstacles(reports: Mapping[str, Mapping[str, Any] | None], version: int, sta
     return reasons
 
 
-def _has_reached(report: Mapping[str, Any] | None, version: int, stage: Stage) -> bool:
+def _has_reached_stage(report: Mapping[str, Any] | None, version: int, stage: Stage) -> bool:
     if report is None:
         return False
     # A master that missed an earlier rotation is outside the election, so this rotation cannot harm it.

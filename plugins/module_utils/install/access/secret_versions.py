@@ -26,7 +26,7 @@ def parse_versions(text: str) -> dict[str, int]:
         return {}
 
 
-def rotation_target(text: str) -> int:
+def rotation_target_version(text: str) -> int:
     """Return the version of the new cluster secret if the file records an unfinished rotation, and otherwise 0."""
     try:
         return int(json.loads(text).get(ROTATING, 0))

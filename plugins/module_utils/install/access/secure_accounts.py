@@ -41,16 +41,16 @@ class Unlisted:
     record: str | None
 
 
-def query(wanted: Accounts) -> str:
-    """Return the command whose output `steps` and `unlisted` read."""
+def accounts_query(wanted: Accounts) -> str:
+    """Return the command whose output `plan_account_steps` and `find_unlisted_members` read."""
     master = [wanted.master, str(wanted.master_id)] if wanted.master else []
     users, groups = [wanted.spark_user, *wanted.submit_users, *master], [wanted.submit_group, *master]
     recorded = f"test -e {RECORD} && cat {RECORD} && cut -d: -f2 {RECORD} | xargs -r -d '\\n' getent passwd"
     return f"getent passwd {shlex.join(users)}; getent group {shlex.join(groups)}; {recorded}"
 
 
-def unlisted(output: str, wanted: Accounts, master_user: str) -> Unlisted:
-    """Return the members that spark_submit_users does not list, given the output of `query`. A former master also has `master_user`."""
+def find_unlisted_members(output: str, wanted: Accounts, master_user: str) -> Unlisted:
+    """Return the members that spark_submit_users does not list, given the output of `accounts_query`. A former master also has `master_user`."""
     entries = [line.strip().split(":") for line in output.splitlines()]
     recorded = {entry[1] for entry in entries if len(entry) == 2 and entry[0] == "listed"}
     gid, names = next((entry[2:] for entry in entries if len(entry) == 4 and entry[0] == wanted.submit_group), ("", ""))
@@ -63,8 +63,8 @@ def unlisted(output: str, wanted: Accounts, master_user: str) -> Unlisted:
     return Unlisted(sorted(members & recorded), sorted(members - recorded | primary), text)
 
 
-def steps(output: str, wanted: Accounts) -> Steps:
-    """Return the steps that a host needs, given the output of `query`. Raises ValueError if another account is in the way."""
+def plan_account_steps(output: str, wanted: Accounts) -> Steps:
+    """Return the steps that a host needs, given the output of `accounts_query`. Raises ValueError if another account is in the way."""
     entries = [line.strip().split(":") for line in output.splitlines()]
     users = {entry[0]: entry for entry in entries if len(entry) == 7}
     groups = {entry[0]: entry for entry in entries if len(entry) == 4}
@@ -73,11 +73,11 @@ def steps(output: str, wanted: Accounts) -> Steps:
             raise ValueError(
                 f"spark_master_user ({wanted.master}) must differ from spark_user and spark_submit_group. Choose another name."
             )
-        _check_id("user", {name: entry[2] for name, entry in users.items()}, wanted)
-        _check_id("group", {name: entry[2] for name, entry in groups.items()}, wanted)
+        _validate_master_id("user", {name: entry[2] for name, entry in users.items()}, wanted)
+        _validate_master_id("group", {name: entry[2] for name, entry in groups.items()}, wanted)
     group = groups.get(wanted.submit_group)
 
-    def is_member(name: str) -> bool:
+    def is_submit_group_member(name: str) -> bool:
         return group is not None and (name in group[3].split(",") or (name in users and users[name][3] == group[2]))
 
     # The masters' user is a member, because sparkd reads spark-defaults.conf.
@@ -86,12 +86,12 @@ def steps(output: str, wanted: Accounts) -> Steps:
         master_group=bool(wanted.master) and wanted.master not in groups,
         master_user=bool(wanted.master) and wanted.master not in users,
         submit_group=group is None,
-        members=[name for name in dict.fromkeys(members) if not is_member(name)],
+        members=[name for name in dict.fromkeys(members) if not is_submit_group_member(name)],
         unknown=[name for name in wanted.submit_users if name not in users and name not in members],
     )
 
 
-def _check_id(kind: str, ids: dict[str, str], wanted: Accounts) -> None:
+def _validate_master_id(kind: str, ids: dict[str, str], wanted: Accounts) -> None:
     number = str(wanted.master_id)
     if others := [name for name, found in ids.items() if found == number and name != wanted.master]:
         raise ValueError(

@@ -8,7 +8,10 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import revoked_access, web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_registry import Registry
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_argument_file, property_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import (
+    escape_property_value,
+    format_property_argument_file,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT, SHARED_USER
 
@@ -16,30 +19,30 @@ Variables = Mapping[str, Any]
 _DAEMONS = ("spark_user", "spark_group", "spark_master_user", "zookeeper_user")
 
 
-def locations(variables: Variables) -> dict[str, Any]:
+def base_module_arguments(variables: Variables) -> dict[str, Any]:
     """Return the arguments for a host without users."""
     return {"directory": variables["cluster_users_dir"], "group": variables["spark_jobs_group"], "spark_user": variables["spark_user"]}
 
 
-def arguments(variables: Variables, defaults: str = "", connect: str = "") -> dict[str, Any]:
+def build_module_arguments(variables: Variables, defaults: str = "", connect: str = "") -> dict[str, Any]:
     """Return the arguments for a host with separate users, given the texts of its spark-defaults.conf and of connect.env."""
     chosen = variables["__sparkd_secrets"]
     registry = Registry.parse(chosen["registry"])
-    numbers, first = registry.numbers(), registry.first_uid
-    revoked = revoked_access.parse(chosen.get("revocations", ""))
+    numbers, first = registry.current_user_numbers(), registry.first_uid
+    revoked = revoked_access.parse_revocations(chosen.get("revocations", ""))
     accounts, private = [], {}
-    for user in users_file.parse(chosen["users"]).users.values():
+    for user in users_file.parse_users_file(chosen["users"]).users.values():
         if user.secret:
-            uid = first + numbers[user.name] if user.account == web_logins.created_account(user.name) else 0
+            uid = first + numbers[user.name] if user.account == web_logins.generated_account_name(user.name) else 0
             readers = variables["spark_submit_group"] if user.name == SHARED_USER else ""
             accounts.append({"user": user.name, "name": user.account, "uid": uid, "readers": readers})
             private[user.account] = {
-                "spark-defaults.conf": f"spark.authenticate.secret {property_line(user.secret)}\n",
-                "secret.opts": java_argument_file({"spark.authenticate.secret": user.secret}),
-                "token": f"{web_logins.user_token(chosen['rest'], user, revoked)}\n",
+                "spark-defaults.conf": f"spark.authenticate.secret {escape_property_value(user.secret)}\n",
+                "secret.opts": format_property_argument_file({"spark.authenticate.secret": user.secret}),
+                "token": f"{web_logins.sign_user_token(chosen['rest'], user, revoked)}\n",
                 "connect.env": connect if CONNECT in user.grants else "",
             }
-    return locations(variables) | {
+    return base_module_arguments(variables) | {
         "accounts": accounts,
         "retired": [first + number for number in sorted(registry.retired)],
         "required": variables["cluster_is_worker"],

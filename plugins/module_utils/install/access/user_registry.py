@@ -51,26 +51,26 @@ class Registry:
                 "Copy the file from another master, or delete it and run ansible-playbook site.yml -e @BACKUP."
             ) from None
 
-    def text(self) -> str:
+    def to_json(self) -> str:
         """Return the registry as JSON."""
         return json.dumps(vars(self), default=sorted)
 
-    def numbers(self) -> dict[str, int]:
+    def current_user_numbers(self) -> dict[str, int]:
         """Return the number of each current user."""
         return {name: number for number, name in enumerate(self.names) if number not in self.retired}
 
-    def with_users(self, names: Sequence[str]) -> Registry:
+    def with_current_users(self, names: Sequence[str]) -> Registry:
         """Return a registry whose current users are exactly `names`."""
-        current = self.numbers()
+        current = self.current_user_numbers()
         removed = {current[name] for name in current.keys() - set(names)}
         return replace(self, names=(*self.names, *(name for name in names if name not in current)), retired=self.retired | removed)
 
-    def secret(self, *parts: object) -> str:
+    def derive_secret(self, *parts: object) -> str:
         """Derive a secret from the key."""
         return hmac.new(self.key.encode(), json.dumps(parts).encode(), "sha256").hexdigest()
 
 
-def merged(texts: Sequence[str]) -> Registry | None:
+def merge_registries(texts: Sequence[str]) -> Registry | None:
     """Return the first registry, with the later changes that the others have. An older backup therefore frees no number."""
     found = [Registry.parse(text) for text in texts if text]
     result = found[0] if found else None
@@ -83,20 +83,20 @@ def merged(texts: Sequence[str]) -> Registry | None:
     return result
 
 
-def is_separate(text: str) -> bool:
+def has_separate_users(text: str) -> bool:
     """Return whether a users file belongs to a cluster with separate users."""
-    user = users_file.parse(text).users.get(PLAYBOOK_USER)
+    user = users_file.parse_users_file(text).users.get(PLAYBOOK_USER)
     return bool(user and user.secret)
 
 
-def accepts_shared(text: str) -> bool:
+def accepts_shared_secret(text: str) -> bool:
     """Return whether masters with this users file accept the shared Spark secret."""
-    return not is_separate(text) or SHARED_USER in users_file.parse(text).users
+    return not has_separate_users(text) or SHARED_USER in users_file.parse_users_file(text).users
 
 
-def _problem(registry: Registry, logins: Sequence[web_logins.Login], text: str) -> str:
+def _find_users_file_problem(registry: Registry, logins: Sequence[web_logins.Login], text: str) -> str:
     """Return why the users must not be deployed with the users file `text`, or an empty string."""
-    numbers, highest = registry.numbers(), dict(sorted(registry.generations))
+    numbers, highest = registry.current_user_numbers(), dict(sorted(registry.generations))
     for login in logins:
         if login.generation < (least := highest.get(numbers.get(login.name, -1), 0)):
             return (
@@ -108,7 +108,7 @@ def _problem(registry: Registry, logins: Sequence[web_logins.Login], text: str) 
     return ""
 
 
-def separated(
+def build_separate_user_secrets(
     chosen: Mapping[str, Any],
     known: Sequence[Mapping[str, str]],
     logins: Sequence[web_logins.Login],
@@ -120,31 +120,33 @@ def separated(
     `known` has each host's secrets, in order of precedence. `rotate` replaces the registry's key. `given` has the inventory's values.
     """
 
-    def existing(name: str) -> str:
+    def deployed_secret(name: str) -> str:
         return next((host[name] for host in known if host.get(name)), "")
 
     new_key = secrets.token_urlsafe(32)
-    registry = merged([chosen["registry"]]) or Registry(new_key, first_uid=int(given.get("first_uid", FIRST_UID)))
-    names = [*(one.name for one in logins if one.runs_work), *(VIEWER + one.name for one in logins if not one.runs_work)]
-    registry = replace(registry, key=new_key if rotate else registry.key).with_users(names)
-    numbers = registry.numbers()
+    registry = merge_registries([chosen["registry"]]) or Registry(new_key, first_uid=int(given.get("first_uid", FIRST_UID)))
+    names = [*(one.name for one in logins if one.can_submit_jobs), *(VIEWER + one.name for one in logins if not one.can_submit_jobs)]
+    registry = replace(registry, key=new_key if rotate else registry.key).with_current_users(names)
+    numbers = registry.current_user_numbers()
     raised = {(numbers[one.name], one.generation) for one in logins if one.generation}
     registry = replace(registry, generations=registry.generations | raised)
-    own = {one.name: registry.secret(one.name, numbers[one.name], one.generation) for one in logins if one.runs_work}
-    own |= {one.name: registry.secret(VIEWER, numbers[VIEWER + one.name])[:16] for one in logins if not one.runs_work}
+    own = {one.name: registry.derive_secret(one.name, numbers[one.name], one.generation) for one in logins if one.can_submit_jobs}
+    own |= {one.name: registry.derive_secret(VIEWER, numbers[VIEWER + one.name])[:16] for one in logins if not one.can_submit_jobs}
     own |= {SHARED_USER: chosen["spark"]} if SHARED_USER in own else {}
     removed = sorted({name.removeprefix(VIEWER) for name in registry.names} - {one.name for one in logins})
-    text = web_logins.users_file(logins, existing("users"), own) + "".join(f"{name}{users_file.REMOVED}\n" for name in removed)
+    text = web_logins.format_users_file(logins, deployed_secret("users"), own) + "".join(
+        f"{name}{users_file.REMOVED}\n" for name in removed
+    )
     result = {
-        "registry": registry.text(),
+        "registry": registry.to_json(),
         "users": text,
-        "problem": _problem(registry, logins, text),
+        "problem": _find_users_file_problem(registry, logins, text),
         "connect": own.get(CONNECT_USER, ""),
-        "daemons": registry.secret("daemons"),
+        "daemons": registry.derive_secret("daemons"),
     }
     # Until this run, submitted code could read the cluster secret and operator.token, which the REST key signs.
-    if existing("rest") and not is_separate(existing("users")):
-        exposed = {name: hashlib.sha256(existing(name).encode()).hexdigest() for name in ("cluster", "rest")}
+    if deployed_secret("rest") and not has_separate_users(deployed_secret("users")):
+        exposed = {name: hashlib.sha256(deployed_secret(name).encode()).hexdigest() for name in ("cluster", "rest")}
         result |= {name: str(given.get(name) or secrets.token_urlsafe(32)) for name in exposed}
         result |= {"shared_secrets": json.dumps(exposed), "rest_keys": f"{result['rest']}\n"}
     return result

@@ -61,12 +61,12 @@ class Login:
     manages: tuple[str, ...] = ()
 
     @property
-    def runs_work(self) -> bool:
+    def can_submit_jobs(self) -> bool:
         """Whether the user has a secret and an account on a cluster with separate users."""
         return ownership.may_submit(User(self.name, Role(self.role)))
 
 
-def created_account(name: str) -> str:
+def generated_account_name(name: str) -> str:
     """Return the name of the account that site.yml creates for a user."""
     if name in (PLAYBOOK_USER, CONNECT_USER):
         return name
@@ -76,12 +76,12 @@ def created_account(name: str) -> str:
     return f"spark-{re.sub(r'[^a-z0-9_]+', '-', name.lower().partition('@')[0])[:17]}-{hashlib.sha256(name.encode()).hexdigest()[:8]}"
 
 
-def logins(users: Mapping[Any, Any], separate: bool = False) -> list[Login]:
+def parse_logins(users: Mapping[Any, Any], separate: bool = False) -> list[Login]:
     """Return the entries of spark_web_users. Raises ValueError, whose message contains no password."""
-    return [_login(str(name), entry, separate) for name, entry in users.items()]
+    return [_parse_login(str(name), entry, separate) for name, entry in users.items()]
 
 
-def with_built_in(listed: Sequence[Login], shared: bool, connect: bool) -> list[Login]:
+def add_built_in_users(listed: Sequence[Login], shared: bool, connect: bool) -> list[Login]:
     """Return the built-in users of a cluster with separate users, followed by the listed users."""
     given, anywhere = {login.name: login for login in listed}, (ownership.ANY_QUEUE,)
     playbooks, legacy, servers = (given.pop(name, Login(name, "")) for name in (PLAYBOOK_USER, SHARED_USER, CONNECT_USER))
@@ -93,7 +93,7 @@ def with_built_in(listed: Sequence[Login], shared: bool, connect: bool) -> list[
     ]
 
 
-def _login(name: str, entry: Any, separate: bool) -> Login:
+def _parse_login(name: str, entry: Any, separate: bool) -> Login:
     where = f"spark_web_users, {name}"
     if not NAME.fullmatch(name):
         raise ValueError(f"{where} is not a valid name. Use letters, digits and the characters _.@+-'|#")
@@ -117,24 +117,24 @@ def _login(name: str, entry: Any, separate: bool) -> Login:
         raise ValueError(f"{where}: the password is longer than bcrypt's limit of {MAX_PASSWORD_BYTES} bytes. Shorten it.")
     if login.password and not HAS_BCRYPT:
         raise ValueError(f"The password of {name} cannot be hashed, because Ansible's Python lacks bcrypt. Run: pip install bcrypt")
-    return _with_work(login, entry, where) if separate else login
+    return _add_separate_user_fields(login, entry, where) if separate else login
 
 
-def _with_work(login: Login, entry: Mapping[str, Any], where: str) -> Login:
+def _add_separate_user_fields(login: Login, entry: Mapping[str, Any], where: str) -> Login:
     """Add the fields that only a cluster with separate users reads. Raises ValueError."""
     if login.name in TOKEN_SUBJECTS:
         raise ValueError(f"{where} is a name that the cluster's own tokens use. Choose another name.")
     given = [key for key in ("account", "queues", "grants", "manages", "generation") if entry.get(key)]
-    if given and not login.runs_work and login.name not in BUILT_IN:
+    if given and not login.can_submit_jobs and login.name not in BUILT_IN:
         raise ValueError(f"{where} is a viewer and runs no work, so {given[0]} has no effect. Remove it, or set role: submitter.")
     account, generation = str(entry.get("account") or ""), as_int(entry.get("generation") or 0)
-    if login.runs_work and (account or created_account(login.name)) == SHUFFLE_ACCOUNT:
+    if login.can_submit_jobs and (account or generated_account_name(login.name)) == SHUFFLE_ACCOUNT:
         raise ValueError(f"{where}: the account {SHUFFLE_ACCOUNT} belongs to the shuffle service. Choose another name or account.")
     if account and (not _ACCOUNT.fullmatch(account) or account.isdecimal()):
         raise ValueError(f"{where}: account is {account!r}. Set it to the name of an existing Unix account, or remove it.")
     if generation is None or generation < 0:
         raise ValueError(f"{where}: generation is {entry['generation']!r}. Set it to a whole number, such as 1.")
-    queues, grants, manages = (_names(entry.get(key)) for key in ("queues", "grants", "manages"))
+    queues, grants, manages = (_parse_name_list(entry.get(key)) for key in ("queues", "grants", "manages"))
     if not all(map(_QUEUE.fullmatch, queues)):
         raise ValueError(f"{where}: queues is {entry['queues']!r}. Set it to a list of queue names, or to ['*'] for all queues.")
     if set(grants) - set(GRANTS):
@@ -146,61 +146,61 @@ def _with_work(login: Login, entry: Mapping[str, Any], where: str) -> Login:
     return replace(login, account=account, queues=queues, grants=grants, generation=generation, manages=manages)
 
 
-def _names(value: object) -> tuple[str, ...]:
+def _parse_name_list(value: object) -> tuple[str, ...]:
     """Return the items of a list as text. A value that is not a list results in one empty name, which is never valid."""
     return tuple(map(str, as_list(value) or [""])) if value else ()
 
 
-def users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str] | None = None) -> str:
+def format_users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str] | None = None) -> str:
     """Return the text of the users file. `secrets` has each user's secret, or a viewer's salt, on a cluster with separate users.
 
     A hash in the `current` text is kept if it still matches, because each new hash has a new salt.
     """
-    hashes = {name: user.password_hash for name, user in user_lines.parse(current).users.items()}
+    hashes = {name: user.password_hash for name, user in user_lines.parse_users_file(current).users.items()}
 
-    def line(login: Login) -> str:
-        hashed = _hash(login.password, hashes.get(login.name, "")) if login.password else login.password_hash
-        account, secret = login.account or created_account(login.name), (secrets or {}).get(login.name, "")
+    def format_user_line(login: Login) -> str:
+        hashed = _reuse_or_create_hash(login.password, hashes.get(login.name, "")) if login.password else login.password_hash
+        account, secret = login.account or generated_account_name(login.name), (secrets or {}).get(login.name, "")
         user = User(login.name, Role(login.role), hashed, account, secret, login.queues, login.grants, manages=login.manages)
-        return str(user_lines.line(user if login.runs_work else replace(user, secret="", salt=secret)))
+        return str(user_lines.format_user_line(user if login.can_submit_jobs else replace(user, secret="", salt=secret)))
 
-    return "".join(f"{line(login)}\n" for login in wanted)
+    return "".join(f"{format_user_line(login)}\n" for login in wanted)
 
 
-def with_removed(text: str, former: set[str]) -> str:
+def mark_removed_users(text: str, former: set[str]) -> str:
     """Return the text of a users file in which each of the `former` names that it lacks is marked as removed."""
-    listed = user_lines.parse(text)
+    listed = user_lines.parse_users_file(text)
     names = former - {*listed.users, *listed.removed, *BUILT_IN, *TOKEN_SUBJECTS}
     # A new spelling of an address is the same person. Two spellings that were both listed are two people.
-    names -= {name for name in names if set(listed.spellings(name)) - former}
+    names -= {name for name in names if set(listed.find_case_variants(name)) - former}
     return text + "".join(f"{name}{user_lines.REMOVED}\n" for name in sorted(names))
 
 
-def _hash(password: str, current: str) -> str:
+def _reuse_or_create_hash(password: str, current: str) -> str:
     if _HASH.fullmatch(current) and bcrypt.checkpw(password.encode(), current.encode()):
         return current
     return bcrypt.hashpw(password.encode(), bcrypt.gensalt()).decode()
 
 
-def token(key: str, name: str, role: str, revoked: Revoked | None = None) -> str:
+def sign_cluster_token(key: str, name: str, role: str, revoked: Revoked | None = None) -> str:
     """Return a JWS (HS256) that is valid as long as the Base64URL `key` is. Every run returns the same token, until it is `revoked`."""
-    return _host_token(key, {"sub": name, "role": role}, None, revoked or {})
+    return _sign_unrevoked_token(key, {"sub": name, "role": role}, None, revoked or {})
 
 
-def user_token(key: str, user: User, revoked: Revoked | None = None) -> str:
+def sign_user_token(key: str, user: User, revoked: Revoked | None = None) -> str:
     """Return a listed user's token for the cluster's hosts. It is valid as long as the Base64URL `key` and the user's secret are."""
-    return _host_token(key, {"sub": user.name, "role": str(user.role)}, user, revoked or {})
+    return _sign_unrevoked_token(key, {"sub": user.name, "role": str(user.role)}, user, revoked or {})
 
 
-def _host_token(key: str, claims: dict[str, Any], user: User | None, revoked: Revoked) -> str:
+def _sign_unrevoked_token(key: str, claims: dict[str, Any], user: User | None, revoked: Revoked) -> str:
     """Return the first token of a fixed sequence that is not revoked. The first token has no issue time, and the others 1 ms more each."""
     cluster_key, name = base64.urlsafe_b64decode(key + "=="), claims["sub"]
-    own_key, kid = (user_tokens.user_key(cluster_key, user), user_tokens.KID_PREFIX + name) if user else (cluster_key, "")
-    issued_ms = max((one.at_ms for one in revocations.of_subject(revoked, name)), default=0)
+    own_key, kid = (user_tokens.derive_user_signing_key(cluster_key, user), user_tokens.KID_PREFIX + name) if user else (cluster_key, "")
+    issued_ms = max((one.at_ms for one in revocations.find_subject_revocations(revoked, name)), default=0)
     key_id = revocations.fingerprint(cluster_key)
     while True:
         signed = str(jws.sign(claims, own_key, kid))
-        token_id = revocations.fingerprint(jws.signature(signed.rpartition(".")[0], own_key))
+        token_id = revocations.fingerprint(jws.compute_signature(signed.rpartition(".")[0], own_key))
         credential = revocations.Credential("token", token_id, name, issued_ms if "iat" in claims else None, key_id)
         if not revocations.is_revoked(revoked, credential):
             return signed

@@ -1,6 +1,6 @@
 """Verified downloads from mirrors or from an offline bundle, and a cache that tolerates interrupted and concurrent runs.
 
-A URL may contain user:password. Messages and cache records must therefore use `public_url`, which removes the credentials.
+A URL may contain user:password. Messages and cache records must therefore use `strip_url_secrets`, which removes the credentials.
 Spark-specific code is in `spark_layout`.
 """
 
@@ -29,8 +29,8 @@ from typing import IO, Any
 from ansible.module_utils.common.warnings import warn
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import public_url as public_url
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls, url_parts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls, split_url
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import strip_url_secrets as strip_url_secrets
 
 CHUNK = 1 << 20
 #: The seconds to wait before each retry of a request that a busy server has rejected. Maven Central limits the rate of requests.
@@ -101,7 +101,7 @@ def parse_checksum_file(text: str, filename: str) -> Checksum:
     raise ArtifactError(f"No SHA-512 or SHA-256 checksum of {filename} was found in: {body.strip()[:200]!r}")
 
 
-def digest_of(path: Path, algorithm: str = "sha256") -> str:
+def file_digest(path: Path, algorithm: str = "sha256") -> str:
     """Return the hex digest of a file."""
     with path.open("rb") as stream:
         return hashlib.file_digest(stream, algorithm).hexdigest()
@@ -109,7 +109,7 @@ def digest_of(path: Path, algorithm: str = "sha256") -> str:
 
 def verify_file(path: Path, expected: Checksum, origin: str) -> None:
     """Raise ArtifactError if the file does not have the expected checksum. ``origin`` names the file in the message."""
-    actual = digest_of(path, expected.algorithm)
+    actual = file_digest(path, expected.algorithm)
     if not hmac.compare_digest(actual, expected.digest):
         raise ArtifactError(
             f"Bad checksum of {origin}: expected {expected}, actual {expected.algorithm}:{actual}. "
@@ -122,20 +122,20 @@ def split_login(url: str) -> tuple[str, tuple[str, str] | None]:
 
     Raises ArtifactError if the host or port is invalid, which an unescaped character in the password can cause.
     """
-    scheme, authority, rest = url_parts(url)
+    scheme, authority, rest = split_url(url)
     login, _, address = authority.rpartition("@")
     if not re.fullmatch(r"(\[[^\]]+\]|[^\s:\[\]]*)(:\d*)?", address):
-        raise ArtifactError(f"{public_url(url)} has an invalid host or port. In a login, write / as %2F, ? as %3F and # as %23.")
+        raise ArtifactError(f"{strip_url_secrets(url)} has an invalid host or port. In a login, write / as %2F, ? as %3F and # as %23.")
     user, _, password = login.partition(":")
     return f"{scheme}{address}{rest}", (urllib.parse.unquote(user), urllib.parse.unquote(password)) if login else None
 
 
-def file_name(url: str) -> str:
+def url_file_name(url: str) -> str:
     """Return the name of the file that a URL refers to."""
-    return url.strip().rpartition("/")[2] if "?" not in url else public_url(url).rpartition("/")[2]
+    return url.strip().rpartition("/")[2] if "?" not in url else strip_url_secrets(url).rpartition("/")[2]
 
 
-def without_logins(text: str) -> str:
+def redact_logins(text: str) -> str:
     """Hide the login and the query string of each URL in another program's output."""
     redacted: str = redact_urls(re.sub(r"://[^\s?]*@", "://***@", text), "***")
     return redacted
@@ -145,17 +145,17 @@ class _Login(urllib.request.BaseHandler):
     """Adds the login to requests for one server, so that a redirect to another server does not receive the password."""
 
     def __init__(self, url: str, login: tuple[str, str]) -> None:
-        self._server = self._server_of(url)
+        self._server = self._url_origin(url)
         self._header = "Basic " + base64.b64encode(":".join(login).encode()).decode()
 
     @staticmethod
-    def _server_of(url: str) -> tuple[str, str | None, int]:
+    def _url_origin(url: str) -> tuple[str, str | None, int]:
         parts = urllib.parse.urlsplit(url)
         return parts.scheme, parts.hostname, parts.port or (443 if parts.scheme == "https" else 80)
 
     def http_request(self, request: urllib.request.Request) -> urllib.request.Request:
         """Return the request, with the login if the request is for the same server or its HTTPS port."""
-        scheme, host, port = self._server_of(request.full_url)
+        scheme, host, port = self._url_origin(request.full_url)
         if self._server == (scheme, host, port) or (self._server == ("http", host, 80) and (scheme, port) == ("https", 443)):
             request.add_unredirected_header("Authorization", self._header)
         return request
@@ -170,7 +170,9 @@ class _Redirect(urllib.request.HTTPRedirectHandler):
         """Return the request that follows a redirect."""
         following = super().redirect_request(request, *arguments)
         if following is not None and (request.type, following.type) == ("https", "http"):
-            warn(f"{public_url(request.full_url)} redirects to {public_url(following.full_url)}, which has no TLS. Use another mirror.")
+            warn(
+                f"{strip_url_secrets(request.full_url)} redirects to {strip_url_secrets(following.full_url)}, which has no TLS. Use another mirror."
+            )
         return following
 
 
@@ -193,7 +195,7 @@ def open_url(url: str, timeout: float) -> http.client.HTTPResponse:
 def _open_once(url: str, timeout: float) -> http.client.HTTPResponse:
     address, login = split_login(url)
     if not address.lower().startswith(("http://", "https://", "file:")):
-        raise ArtifactError(f"'{public_url(url)}' is not an http, https or file URL.")
+        raise ArtifactError(f"'{strip_url_secrets(url)}' is not an http, https or file URL.")
     try:
         # By default, urllib also reads the system's proxy settings on macOS, which crashes a forked Ansible worker.
         proxies = urllib.request.ProxyHandler(urllib.request.getproxies_environment())
@@ -202,15 +204,15 @@ def _open_once(url: str, timeout: float) -> http.client.HTTPResponse:
         response: http.client.HTTPResponse = opener.open(request, timeout=timeout)
     except (ValueError, http.client.InvalidURL):
         # Do not include the original exception's message, which can contain the URL's query or a part of the password.
-        raise ArtifactError(f"{public_url(url)} is not a valid URL, or redirects to an invalid URL.") from None
+        raise ArtifactError(f"{strip_url_secrets(url)} is not a valid URL, or redirects to an invalid URL.") from None
     return response
 
 
-def reason_of(error: Exception) -> str:
+def describe_transfer_error(error: Exception) -> str:
     """Return a short reason for a failed transfer."""
     if isinstance(error, urllib.error.HTTPError):
         hint = " (check the login in the URL: https://USER:PASSWORD@HOST/...)" if error.code in (401, 403) else ""
-        return f"HTTP {error.code} {without_logins(str(error.reason))}{hint}"
+        return f"HTTP {error.code} {redact_logins(str(error.reason))}{hint}"
     if isinstance(error, urllib.error.URLError):
         return str(error.reason)
     return str(error) or type(error).__name__
@@ -235,18 +237,18 @@ def fetch_text(urls: Sequence[str], timeout: float = 15.0) -> tuple[str, str]:
     for url in urls:
         try:
             with contextlib.closing(open_url(url, timeout)) as response:
-                return response.read(CHUNK).decode("utf-8", "replace"), public_url(url)
+                return response.read(CHUNK).decode("utf-8", "replace"), strip_url_secrets(url)
         except (OSError, http.client.HTTPException) as error:
-            reasons.append(f"{public_url(url)}: {reason_of(error)}")
+            reasons.append(f"{strip_url_secrets(url)}: {describe_transfer_error(error)}")
     raise ArtifactError("No checksum could be fetched. " + "; ".join(reasons))
 
 
-def origin_checksum(urls: Sequence[str], suffix: str = ".sha512", timeout: float = 15.0) -> Checksum:
+def fetch_origin_checksum(urls: Sequence[str], suffix: str = ".sha512", timeout: float = 15.0) -> Checksum:
     """Download and return a file's checksum from the origin server, which is the last entry of `urls`. Raises ArtifactError.
 
     The other URLs are mirrors and are not used here. A mirror that serves a modified file could also serve a matching checksum.
     """
-    name = file_name(urls[0])
+    name = url_file_name(urls[0])
     address, separator, query = urls[-1].partition("?")
     split_login(urls[-1])  # Raise an error for a malformed user:password in the URL now, before the checksum suffix is added to it.
     try:
@@ -267,7 +269,7 @@ def copy_verified(source: Path, dest: Path, sha256: str) -> bool:
     part = dest.with_name(f"{dest.name}.part-{os.getpid()}")
     try:
         shutil.copyfile(source, part)
-        if digest_of(part) != sha256:
+        if file_digest(part) != sha256:
             return False
         part.replace(dest)
         return True
@@ -294,58 +296,58 @@ class Bundle:
         for line in text.splitlines():
             match = re.fullmatch(r"([0-9a-f]{64})  ([^/].*)", line)
             if not match or ".." in match[2].split("/"):
-                raise self._damaged(MANIFEST, "has an invalid line")
+                raise self._damaged_bundle_error(MANIFEST, "has an invalid line")
             self.digests[match[2]] = match[1]
 
-    def _damaged(self, name: str, problem: str) -> ArtifactError:
+    def _damaged_bundle_error(self, name: str, problem: str) -> ArtifactError:
         return ArtifactError(
             f"The bundle {self.directory} (cluster_bundle) is damaged: {name} {problem}. Copy the bundle to the controller again. "
             f"To check all files, run this in the bundle's directory: sha256sum --check --quiet {MANIFEST}"
         )
 
-    def lacks(self, what: str, condition: str = "") -> ArtifactError:
+    def missing_software_error(self, what: str, condition: str = "") -> ArtifactError:
         """Return the error for software that is not in the bundle. `condition` is extra text for the advice on rebuilding the bundle."""
         return ArtifactError(
             f"The bundle {self.directory} (cluster_bundle) does not contain {what}. On a connected machine, run playbooks/bundle.yml "
             f"with this inventory and this version of spark-ha{condition}. Then copy the new bundle to the controller."
         )
 
-    def names(self, folder: str) -> list[str]:
+    def list_bundle_files(self, folder: str) -> list[str]:
         """Return the names of the files below a folder of the bundle."""
         return [name for name in self.digests if name.startswith(f"{folder}/")]
 
-    def verified(self, name: str) -> Path:
+    def verified_path(self, name: str) -> Path:
         """Return the path of a listed file after verifying its content."""
-        if digest_of(path := self._existing(name)) != self.digests[name]:
-            raise self._damaged(name, f"does not match its checksum in {MANIFEST}")
+        if file_digest(path := self._require_bundle_file(name)) != self.digests[name]:
+            raise self._damaged_bundle_error(name, f"does not match its checksum in {MANIFEST}")
         return path
 
-    def copy(self, name: str, dest: Path) -> None:
+    def copy_bundle_file(self, name: str, dest: Path) -> None:
         """Copy a listed file to `dest` and verify the copy."""
-        if not copy_verified(self._existing(name), dest, self.digests[name]):
-            raise self._damaged(name, f"does not match its checksum in {MANIFEST}")
+        if not copy_verified(self._require_bundle_file(name), dest, self.digests[name]):
+            raise self._damaged_bundle_error(name, f"does not match its checksum in {MANIFEST}")
 
-    def _existing(self, name: str) -> Path:
+    def _require_bundle_file(self, name: str) -> Path:
         if not (self.directory / name).is_file():
-            raise self._damaged(name, "is missing")
+            raise self._damaged_bundle_error(name, "is missing")
         return self.directory / name
 
-    def copy_download(self, url: str, checksum: Checksum | None, dest: Path) -> str:
+    def copy_bundled_download(self, url: str, checksum: Checksum | None, dest: Path) -> str:
         """Copy the bundled file for `url` to `dest`, and return "bundle DIRECTORY" as the file's source.
 
         The file is found by its name and checksum. The rest of the URL is ignored.
         """
-        wanted = file_name(url)
-        for name in self.names("downloads"):
+        wanted = url_file_name(url)
+        for name in self.list_bundle_files("downloads"):
             if name.rpartition("/")[2] == wanted and (
-                not checksum or digest_of(self.verified(name), checksum.algorithm) == checksum.digest
+                not checksum or file_digest(self.verified_path(name), checksum.algorithm) == checksum.digest
             ):
-                self.copy(name, dest)
+                self.copy_bundle_file(name, dest)
                 return f"bundle {self.directory}"
-        raise self.lacks(f"{wanted} with the checksum {checksum}" if checksum else wanted)
+        raise self.missing_software_error(f"{wanted} with the checksum {checksum}" if checksum else wanted)
 
 
-def _transfer(response: http.client.HTTPResponse, sink: IO[bytes], url: str) -> None:
+def _copy_response_body(response: http.client.HTTPResponse, sink: IO[bytes], url: str) -> None:
     length = response.headers.get("Content-Length")
     total = int(length) if length and length.isdigit() else None
     done = 0
@@ -372,20 +374,20 @@ def fetch_verified(
     if not urls:
         raise ArtifactError(f"No URL to fetch {dest.name} from: the list of mirrors is empty.")
     if bundle:
-        return Bundle(bundle).copy_download(urls[0], checksum, dest)
+        return Bundle(bundle).copy_bundled_download(urls[0], checksum, dest)
     part = dest.with_name(f"{dest.name}.part-{os.getpid()}")
     reasons = []
     dest.parent.mkdir(parents=True, exist_ok=True)
     for secret_url in urls:
-        url = public_url(secret_url)
+        url = strip_url_secrets(secret_url)
         try:
             with contextlib.closing(open_url(secret_url, timeout)) as response, part.open("wb") as sink:
-                _transfer(response, sink, url)
+                _copy_response_body(response, sink, url)
             verify_file(part, checksum, url)
             part.replace(dest)
             return url
         except (OSError, http.client.HTTPException, ArtifactError) as error:
-            reason = reason_of(error)
+            reason = describe_transfer_error(error)
             reasons.append(reason if url in reason else f"{url}: {reason}")
         finally:
             part.unlink(missing_ok=True)
@@ -433,29 +435,29 @@ def fetch_into_cache(
     If `checksum` is empty, the checksum is downloaded from the last URL plus `suffix`. With a `bundle` directory, the file is copied
     from the bundle and no URL is opened. Raises ArtifactError.
     """
-    path = cache / file_name(urls[0])
+    path = cache / url_file_name(urls[0])
     if not (checksum or suffix):
         raise ArtifactError(f"No checksum of {path.name} is known. Specify it as sha256:<digest> or sha512:<digest>.")
     # `recipe` is the cache key: the user's checksum, or the list of URLs if no checksum was given.
-    recipe = str(parse_checksum(checksum)) if checksum else " ".join(map(public_url, urls))
+    recipe = str(parse_checksum(checksum)) if checksum else " ".join(map(strip_url_secrets, urls))
     with cache_lock(cache, path.name):
-        found = sealed(path)
+        found = read_valid_cache_record(path)
         if found and found[1].get("recipe") == recipe:
             return False, path, found[0]
         if bundle and not checksum:
             # No checksum is downloaded here, because the file was verified against the origin server's checksum when the bundle was
             # written.
-            origin = Bundle(bundle).copy_download(urls[0], None, path)
-            expected = Checksum("sha256", digest_of(path))
+            origin = Bundle(bundle).copy_bundled_download(urls[0], None, path)
+            expected = Checksum("sha256", file_digest(path))
         else:
-            expected = parse_checksum(checksum) if checksum else origin_checksum(urls, suffix, min(15.0, timeout))
+            expected = parse_checksum(checksum) if checksum else fetch_origin_checksum(urls, suffix, min(15.0, timeout))
             origin = fetch_verified(urls, expected, path, timeout, bundle)
-        sha256 = expected.digest if expected.algorithm == "sha256" else digest_of(path)
-        seal(path, sha256, {"origin": f"{origin} {expected}", "recipe": recipe})
+        sha256 = expected.digest if expected.algorithm == "sha256" else file_digest(path)
+        write_cache_record(path, sha256, {"origin": f"{origin} {expected}", "recipe": recipe})
     return True, path, sha256
 
 
-def seal(path: Path, sha256: str, facts: dict[str, str]) -> None:
+def write_cache_record(path: Path, sha256: str, facts: dict[str, str]) -> None:
     """Mark a cached file as complete by writing a checksum file and a JSON record of its digest, size and modification time."""
     atomic_files.sync_file(path)
     stat = path.stat()
@@ -464,10 +466,10 @@ def seal(path: Path, sha256: str, facts: dict[str, str]) -> None:
     atomic_files.write(path.with_name(f"{path.name}.json"), json.dumps(record, indent=1, sort_keys=True).encode() + b"\n", durable=True)
 
 
-def sealed(path: Path) -> tuple[str, dict[str, str]] | None:
+def read_valid_cache_record(path: Path) -> tuple[str, dict[str, str]] | None:
     """Return (sha256, facts) of a complete cached file, or None if the file is missing or damaged.
 
-    An archive can be half a gigabyte, so the digest is normally taken from the JSON record that `seal` wrote. The digest is recomputed
+    An archive can be half a gigabyte, so the digest is normally taken from the JSON record that `write_cache_record` wrote. The digest is recomputed
     only if the file's size or modification time differs from that record. The hosts always verify the digest while they unpack.
     """
     try:
@@ -478,8 +480,8 @@ def sealed(path: Path) -> tuple[str, dict[str, str]] | None:
             return sha256, facts
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return None
-    if digest_of(path) != sha256:
+    if file_digest(path) != sha256:
         return None
     with contextlib.suppress(OSError):  # A read-only cache still works, but the digest is computed each time.
-        seal(path, sha256, facts)
+        write_cache_record(path, sha256, facts)
     return sha256, facts

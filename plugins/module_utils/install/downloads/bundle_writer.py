@@ -51,7 +51,7 @@ The bundle contains no operating system packages.
 """
 
 
-def platforms(variable: str, given: Sequence[object]) -> list[Target]:
+def parse_platforms(variable: str, given: Sequence[object]) -> list[Target]:
     """Return the platforms that a variable lists, or all supported platforms if it is empty. Raises ArtifactError."""
     known = {str(target): target for target in (Target(python, machine) for python in PYTHONS for machine in MACHINES)}
     if unknown := [str(name) for name in given if str(name) not in known]:
@@ -59,17 +59,17 @@ def platforms(variable: str, given: Sequence[object]) -> list[Target]:
     return [target for name, target in known.items() if not given or name in given]
 
 
-def controller_wheels(target: Target, cache: Path) -> list[Path]:
+def fetch_controller_wheels(target: Target, cache: Path) -> list[Path]:
     """Return the controller's packages for a platform, and download them unless they are cached. Raises ArtifactError, OSError."""
     requirements = "\n".join(CONTROLLER)
     house = cache / "wheels" / f"controller-{target}-{hashlib.sha256(requirements.encode()).hexdigest()[:12]}"
     listing = house / "files.json"
     with artifacts.cache_lock(house, "controller"):
         paths = [house / name for name in json.loads(listing.read_text(encoding="utf-8") or "[]")] if listing.exists() else []
-        if not paths or not all(map(artifacts.sealed, paths)):
+        if not paths or not all(map(artifacts.read_valid_cache_record, paths)):
             paths = wheels.download(f"Ansible for {target} (bundle_controller_platforms)", requirements, target.pip_options(), house)
             for path in paths:
-                artifacts.seal(path, artifacts.digest_of(path), {})
+                artifacts.write_cache_record(path, artifacts.file_digest(path), {})
             atomic_files.write(listing, json.dumps([path.name for path in paths]).encode(), durable=True)
     return paths
 
@@ -85,24 +85,24 @@ class BundleWriter:
         self.directory = directory
         self.digests: dict[str, str] = {}
         self.changed = False
-        self.add_text("README", README)
+        self.add_text_file("README", README)
 
-    def add_text(self, name: str, text: str) -> None:
+    def add_text_file(self, name: str, text: str) -> None:
         """Add a file with the given content."""
-        self._write(name, text)
+        self._write_if_changed(name, text)
         self.digests[name] = hashlib.sha256(text.encode()).hexdigest()
 
-    def _write(self, name: str, text: str) -> None:
+    def _write_if_changed(self, name: str, text: str) -> None:
         path = self.directory / name
         if not path.is_file() or path.read_bytes() != text.encode():
             path.parent.mkdir(parents=True, exist_ok=True)
             atomic_files.write(path, text.encode(), durable=True)
             self.changed = True
 
-    def add(self, name: str, source: Path, sha256: str = "") -> None:
+    def add_cached_file(self, name: str, source: Path, sha256: str = "") -> None:
         """Add a file from the cache. The copy is verified against `sha256`."""
-        sha256, dest = sha256 or artifacts.digest_of(source), self.directory / name
-        if self.digests.get(name) != sha256 and not (dest.is_file() and artifacts.digest_of(dest) == sha256):
+        sha256, dest = sha256 or artifacts.file_digest(source), self.directory / name
+        if self.digests.get(name) != sha256 and not (dest.is_file() and artifacts.file_digest(dest) == sha256):
             if not artifacts.copy_verified(source, dest, sha256):
                 raise ArtifactError(f"{source} is damaged. Delete it and run playbooks/bundle.yml again.")
             self.changed = True
@@ -110,46 +110,46 @@ class BundleWriter:
 
     def add_download(self, url: str, source: Path, sha256: str) -> None:
         """Add a file that was downloaded from a URL."""
-        self.add(f"downloads/{sha256[:16]}/{artifacts.file_name(url)}", source, sha256)
+        self.add_cached_file(f"downloads/{sha256[:16]}/{artifacts.url_file_name(url)}", source, sha256)
 
-    def add_spark(self, archive: Path) -> None:
+    def add_spark_archive(self, archive: Path) -> None:
         """Add a Spark archive from the cache, together with a JSON file that holds its component versions and cache key."""
-        found = artifacts.sealed(archive)
+        found = artifacts.read_valid_cache_record(archive)
         if not found:
             raise ArtifactError(f"{archive} is damaged. Delete it and run playbooks/bundle.yml again.")
-        self.add(f"spark/{archive.name}", archive, found[0])
-        self.add_text(f"spark/{archive.name}.json", json.dumps(found[1], indent=1, sort_keys=True) + "\n")
+        self.add_cached_file(f"spark/{archive.name}", archive, found[0])
+        self.add_text_file(f"spark/{archive.name}.json", json.dumps(found[1], indent=1, sort_keys=True) + "\n")
 
     def add_wheels(self, cache: Path, lock: str, pinned: Mapping[str, str], hosts: Sequence[Target], controllers: Sequence[Target]) -> None:
         """Add the Python packages. `lock` is the text of sparkd's lock file, and `pinned` has the SHA-256 of other wheels by name."""
         for name, sha256 in pinned.items():
-            self.add(f"wheels/{name}", wheels.pinned_wheel(name, sha256, cache), sha256)
-        setuptools = wheels.setuptools_wheel(cache)
-        self.add(f"{wheels.BUILD_FOLDER}/{setuptools.name}", setuptools)
+            self.add_cached_file(f"wheels/{name}", wheels.fetch_pinned_wheel(name, sha256, cache), sha256)
+        setuptools = wheels.fetch_setuptools_wheel(cache)
+        self.add_cached_file(f"{wheels.BUILD_FOLDER}/{setuptools.name}", setuptools)
         for target in dict.fromkeys([*hosts, *controllers]):
             with artifacts.cache_lock(cache, "sparkd"):
-                paths = wheels.target_wheels(target, lock, cache)
+                paths = wheels.fetch_target_wheels(target, lock, cache)
             for path in paths if target in hosts else ():
-                self.add(f"wheels/{target}/{path.name}", path)
+                self.add_cached_file(f"wheels/{target}/{path.name}", path)
             # The controller also needs setuptools and sparkd's dependencies, because scripts/bootstrap builds and installs sparkd there.
-            for path in [setuptools, *paths, *controller_wheels(target, cache)] if target in controllers else ():
-                self.add(f"controller/{path.name}", path)
-        self.add_text("controller/requirements.txt", "".join(f"{line}\n" for line in CONTROLLER))
+            for path in [setuptools, *paths, *fetch_controller_wheels(target, cache)] if target in controllers else ():
+                self.add_cached_file(f"controller/{path.name}", path)
+        self.add_text_file("controller/requirements.txt", "".join(f"{line}\n" for line in CONTROLLER))
 
-    def add_packages(self, cache: Path, requirements: Sequence[str], hosts: Sequence[Target]) -> None:
+    def add_python_packages(self, cache: Path, requirements: Sequence[str], hosts: Sequence[Target]) -> None:
         """Add the lock and the wheels of spark_python_packages. An earlier bundle in the directory keeps its versions."""
         earlier = self.directory / python_lock.BUNDLED
         previous = earlier.read_text(encoding="utf-8") if earlier.is_file() else ""
         has_new_target = not all((self.directory / f"wheels/{target}").is_dir() for target in hosts)
-        lock = python_lock.resolve(requirements, hosts, previous, has_new_target=has_new_target)
-        self.add_text(python_lock.BUNDLED, lock)
+        lock = python_lock.resolve_lock(requirements, hosts, previous, has_new_target=has_new_target)
+        self.add_text_file(python_lock.BUNDLED, lock)
         for target in hosts:
-            for path in python_lock.locked_wheels(lock, target, cache):
-                self.add(f"wheels/{target}/{path.name}", path)
+            for path in python_lock.fetch_locked_wheels(lock, target, cache):
+                self.add_cached_file(f"wheels/{target}/{path.name}", path)
 
-    def finish(self) -> int:
+    def write_manifest_and_prune(self) -> int:
         """Write the manifest, delete the files that the bundle no longer needs, and return the bundle's size in bytes."""
-        self._write(MANIFEST, "".join(f"{sha256}  {name}\n" for name, sha256 in sorted(self.digests.items())))
+        self._write_if_changed(MANIFEST, "".join(f"{sha256}  {name}\n" for name, sha256 in sorted(self.digests.items())))
         for folder in FOLDERS:
             for path in sorted((self.directory / folder).rglob("*"), reverse=True):
                 if path.is_file() and str(path.relative_to(self.directory)) not in self.digests:

@@ -67,59 +67,63 @@ class _Spark:
     classes: Mapping[str, set[str]]
 
 
-def locked(variables: connectors.Variables, previous: connectors.Lock, bundle: str = "") -> connectors.Lock:
+def resolve_connector_lock(variables: connectors.Variables, previous: connectors.Lock, bundle: str = "") -> connectors.Lock:
     """Return the lock for the Spark versions in the cache. Unchanged connectors keep their jars. Raises ArtifactError, OSError."""
     offline = artifacts.Bundle(bundle) if bundle else None
     earlier_locks = [previous]
     if offline and connectors.LOCK in offline.digests:
-        earlier_locks.append(connectors.parse_lock(offline.verified(connectors.LOCK).read_bytes()))
+        earlier_locks.append(connectors.parse_lock(offline.verified_path(connectors.LOCK).read_bytes()))
     lock = {}
     for version in map(str, (variables["spark_version"], *variables["_spark_extra_versions"])):
-        wanted = connectors.of_version(variables, version)
+        wanted = connectors.connectors_for_version(variables, version)
         if not wanted:
             continue
-        part = _find_part(earlier_locks, version, wanted)
+        part = _find_version_lock(earlier_locks, version, wanted)
         if part is None:
             if offline:
-                raise offline.lacks(f"the connectors {', '.join(wanted)} for Spark {version}")
+                raise offline.missing_software_error(f"the connectors {', '.join(wanted)} for Spark {version}")
             cache = Path(variables["cluster_cache_dir"]).expanduser().absolute()
-            part = resolve(wanted, version, variables["spark_maven_repositories"], cache)
-        lock[version] = _keep_checksums(part, previous)
+            part = resolve_connectors(wanted, version, variables["spark_maven_repositories"], cache)
+        lock[version] = _keep_previous_checksums(part, previous)
     return lock
 
 
-def jars(lock: connectors.Lock, repositories: Sequence[str]) -> Iterator[spark_extras.Jar]:
+def locked_jars(lock: connectors.Lock, repositories: Sequence[str]) -> Iterator[spark_extras.Jar]:
     """Yield the locked jars as entries of spark_extra_jars. Their names include the group, because artifact names are not unique."""
     for version, part in lock.items():
         for path, sha256 in part["jars"].items():
-            name = native_engine.JAR_NAME if is_native_engine(part, path) else f"{_module_at(path).group}@{artifacts.file_name(path)}"
+            name = (
+                native_engine.JAR_NAME
+                if is_native_engine(part, path)
+                else f"{_module_from_jar_path(path).group}@{artifacts.url_file_name(path)}"
+            )
             urls = [f"{repository}/{path}" for repository in connectors.repository_urls(repositories, part["central"])]
             yield spark_extras.Jar(name, urls[0], artifacts.Checksum("sha256", sha256), (version,), tuple(urls[1:]))
 
 
 def is_native_engine(part: Mapping[str, Any], path: str) -> bool:
     """Return whether a jar in a Spark version's part of the lock belongs to the connector comet."""
-    return native_engine.CONNECTOR in part["connectors"] and _module_at(path).name.startswith(_COMET_MODULE)
+    return native_engine.CONNECTOR in part["connectors"] and _module_from_jar_path(path).name.startswith(_COMET_MODULE)
 
 
-def resolve(wanted: Sequence[str], version: str, repositories: Sequence[str], cache: Path) -> dict[str, Any]:
+def resolve_connectors(wanted: Sequence[str], version: str, repositories: Sequence[str], cache: Path) -> dict[str, Any]:
     """Download the jars that a cached Spark lacks for the connectors into the cache, and return that version's part of the lock."""
     with artifacts.cache_lock(cache, "maven"), tempfile.TemporaryDirectory(prefix=".maven.download-", dir=cache) as directory:
         work = Path(directory)
-        spark = _read_spark(cache, version, work / _IVY_JAR)
-        central = default_repository(work / _IVY_JAR)
+        spark = _inspect_spark_archive(cache, version, work / _IVY_JAR)
+        central = read_maven_central_url(work / _IVY_JAR)
         urls = connectors.repository_urls(repositories, central)
         _link_ivy_cache(work, cache, urls)
-        files, excluded = _retrieve_missing_jars(_dependencies(wanted, spark), spark, urls, work)
-        _warn_about_excluded(wanted, excluded, version)
-        checksums = {path: artifacts.digest_of(file) for path, file in files.items()}
+        files, excluded = _retrieve_missing_jars(_connector_dependencies(wanted, spark), spark, urls, work)
+        _warn_about_excluded_jars(wanted, excluded, version)
+        checksums = {path: artifacts.file_digest(file) for path, file in files.items()}
         part = {"connectors": wanted, "central": central, "jars": checksums}
-        for jar in jars({version: part}, [(work / "jars").as_uri()]):
-            spark_extras.download(jar, cache)
+        for jar in locked_jars({version: part}, [(work / "jars").as_uri()]):
+            spark_extras.download_jar(jar, cache)
         return part
 
 
-def default_repository(ivy_jar: Path) -> str:
+def read_maven_central_url(ivy_jar: Path) -> str:
     """Return the URL of Maven Central, which is a constant in the class file of Ivy's default resolver. Raises ArtifactError."""
     try:
         with zipfile.ZipFile(ivy_jar) as archive:
@@ -131,7 +135,7 @@ def default_repository(ivy_jar: Path) -> str:
     return match[0].decode()
 
 
-def _find_part(locks: Sequence[connectors.Lock], version: str, wanted: Sequence[str]) -> dict[str, Any] | None:
+def _find_version_lock(locks: Sequence[connectors.Lock], version: str, wanted: Sequence[str]) -> dict[str, Any] | None:
     """Return a Spark version's part of the first lock that has the wanted connectors."""
     for lock in locks:
         if version in lock and lock[version]["connectors"] == wanted:
@@ -139,7 +143,7 @@ def _find_part(locks: Sequence[connectors.Lock], version: str, wanted: Sequence[
     return None
 
 
-def _keep_checksums(part: dict[str, Any], previous: connectors.Lock) -> dict[str, Any]:
+def _keep_previous_checksums(part: dict[str, Any], previous: connectors.Lock) -> dict[str, Any]:
     """Return a part with the previous checksums. A release never changes, so a jar with another checksum must fail its download."""
     known: dict[str, str] = {}
     for previous_part in previous.values():
@@ -147,17 +151,17 @@ def _keep_checksums(part: dict[str, Any], previous: connectors.Lock) -> dict[str
     return part | {"jars": {path: known.get(path, sha256) for path, sha256 in part["jars"].items()}}
 
 
-def _module_at(path: str) -> _Module:
+def _module_from_jar_path(path: str) -> _Module:
     """Return the module of a jar's path in a repository."""
     *group, name, _version, _file = path.split("/")
     return _Module(".".join(group), name)
 
 
-def _read_spark(cache: Path, version: str, ivy_jar: Path) -> _Spark:
+def _inspect_spark_archive(cache: Path, version: str, ivy_jar: Path) -> _Spark:
     """Describe a cached Spark, and extract its Ivy to `ivy_jar`."""
     classes = {}
     with tarfile.open(cache / f"spark-{version}.tar", "r:") as archive:
-        facts = spark_layout.facts_from(archive.getnames())
+        facts = spark_layout.detect_component_versions(archive.getnames())
         for member in archive:
             stream = archive.extractfile(member) if re.fullmatch(r"jars/[^/]+\.jar", member.name) else None
             if stream is None:
@@ -165,11 +169,11 @@ def _read_spark(cache: Path, version: str, ivy_jar: Path) -> _Spark:
             name = member.name.removeprefix("jars/")
             if name.startswith("ivy-"):
                 ivy_jar.write_bytes(stream.read())
-            classes[name] = _classes(stream)
+            classes[name] = _list_jar_classes(stream)
     return _Spark(version, facts["scala_version"], facts.get("hadoop_version", ""), classes)
 
 
-def _classes(file: Path | IO[bytes]) -> set[str]:
+def _list_jar_classes(file: Path | IO[bytes]) -> set[str]:
     try:
         with zipfile.ZipFile(file) as archive:
             return {name for name in archive.namelist() if name.endswith(".class") and not name.endswith("-info.class")}
@@ -179,27 +183,27 @@ def _classes(file: Path | IO[bytes]) -> set[str]:
 
 def _link_ivy_cache(work: Path, cache: Path, repositories: Sequence[str]) -> None:
     """Give Ivy a lasting cache. Each list of repositories has its own, because Ivy reaches all repositories under the relay's name."""
-    key = " ".join(map(artifacts.public_url, repositories))
+    key = " ".join(map(artifacts.strip_url_secrets, repositories))
     downloads = cache / "ivy" / hashlib.sha256(key.encode()).hexdigest()[:16]
     downloads.mkdir(parents=True, exist_ok=True)
     (work / "cache").symlink_to(downloads)
 
 
-def _dependencies(wanted: Sequence[str], spark: _Spark) -> list[_Dependency]:
+def _connector_dependencies(wanted: Sequence[str], spark: _Spark) -> list[_Dependency]:
     """Return the releases for the entries of spark_connectors. A user's coordinates replace a connector's release of the same module."""
     if "s3" in wanted and not spark.hadoop_version:
         raise ArtifactError(f"This build of Spark {spark.version} has no Hadoop. Remove s3, and use the S3 jars of your Hadoop.")
     placeholders = {
         "spark": spark.version,
-        "minor": connectors.minor(spark.version),
-        "scala": connectors.minor(spark.scala_version),
+        "minor": connectors.minor_version(spark.version),
+        "scala": connectors.minor_version(spark.scala_version),
         "hadoop": spark.hadoop_version,
     }
     names = [entry for entry in wanted if ":" not in entry]
     coordinates = [entry for entry in wanted if ":" in entry]
     dependencies = {}
     for entry in (*names, *coordinates):
-        for text in connectors.release(entry, spark.version).format(**placeholders).split():
+        for text in connectors.release_coordinates(entry, spark.version).format(**placeholders).split():
             dependency = _parse_coordinates(text)
             dependencies[dependency.module, dependency.classifier] = dependency
     return list(dependencies.values())
@@ -217,35 +221,39 @@ def _retrieve_missing_jars(
 
     Ivy runs again after each new exclusion, so that the dependencies of the excluded module are omitted too.
     """
-    excluded = {_Module("*", spark_extras.artifact(name)) for name in spark.classes if name.startswith(_SPARK_MODULES)}
+    excluded = {_Module("*", spark_extras.strip_jar_version(name)) for name in spark.classes if name.startswith(_SPARK_MODULES)}
     while True:
-        files = _run_ivy(_ivy_module(dependencies, excluded), repositories, work)
-        redundant = {_module_at(path) for path, file in files.items() if _spark_provides(spark, _module_at(path), _classes(file))}
+        files = _run_ivy(_build_ivy_xml(dependencies, excluded), repositories, work)
+        redundant = {
+            _module_from_jar_path(path)
+            for path, file in files.items()
+            if _spark_provides_library(spark, _module_from_jar_path(path), _list_jar_classes(file))
+        }
         if redundant <= excluded:
             return files, excluded
         excluded |= redundant
 
 
-def _spark_provides(spark: _Spark, module: _Module, classes: set[str]) -> bool:
+def _spark_provides_library(spark: _Spark, module: _Module, classes: set[str]) -> bool:
     """Return whether Spark has a jar's library, in any release or under another name."""
     in_spark: set[str] = set()
     for name, spark_classes in spark.classes.items():
         common = classes & spark_classes
         # Unrelated libraries can have the same name. Only a jar without classes is identified by its name alone.
-        if spark_extras.artifact(name) == module.name and (common or not classes):
+        if spark_extras.strip_jar_version(name) == module.name and (common or not classes):
             return True
         in_spark |= common
     return len(in_spark) > _REDUNDANT_SHARE * len(classes)
 
 
-def _warn_about_excluded(wanted: Sequence[str], excluded: Collection[_Module], version: str) -> None:
+def _warn_about_excluded_jars(wanted: Sequence[str], excluded: Collection[_Module], version: str) -> None:
     names = {module.name for module in excluded}
     for entry in wanted:
         if ":" in entry and _parse_coordinates(entry).module.name in names:
             warn(f"spark_connectors: {entry} is not installed, because Spark {version} already has its classes.")
 
 
-def _ivy_module(dependencies: Sequence[_Dependency], excluded: Collection[_Module]) -> str:
+def _build_ivy_xml(dependencies: Sequence[_Dependency], excluded: Collection[_Module]) -> str:
     """Return the content of ivy.xml."""
     rows = []
     for dependency in dependencies:
@@ -267,7 +275,7 @@ def _run_ivy(module: str, repositories: Sequence[str], work: Path) -> dict[str, 
     retrieved = work / "jars"
     shutil.rmtree(retrieved, ignore_errors=True)
     (work / "ivy.xml").write_text(module)
-    with maven_relay.running(repositories) as relay:
+    with maven_relay.run_relay(repositories) as relay:
         (work / "settings.xml").write_text(_SETTINGS.replace("{url}", relay.url))
         try:
             done = subprocess.run(command, cwd=work, capture_output=True, text=True, errors="replace", timeout=TIMEOUT_S, check=False)
@@ -277,7 +285,7 @@ def _run_ivy(module: str, repositories: Sequence[str], work: Path) -> dict[str, 
     if done.returncode or relay.failures:
         for descriptor in work.glob("cache/*/*/ivy*"):  # Ivy records a module whose POM it could not read as having no dependencies.
             descriptor.unlink()
-        raise ArtifactError(_describe_failure(done, relay.failures, repositories))
+        raise ArtifactError(_describe_ivy_failure(done, relay.failures, repositories))
     return {str(file.relative_to(retrieved)): file for file in sorted(retrieved.rglob("*.jar"))}
 
 
@@ -288,11 +296,11 @@ def _find_java() -> str:
     return java
 
 
-def _describe_failure(done: subprocess.CompletedProcess[str], failures: Mapping[str, str], repositories: Sequence[str]) -> str:
+def _describe_ivy_failure(done: subprocess.CompletedProcess[str], failures: Mapping[str, str], repositories: Sequence[str]) -> str:
     """Return the error message for a run of Ivy. `failures` has the error of each repository that failed."""
     unresolved = dict.fromkeys(re.findall(r":: (\S+#.*)", done.stdout))
     sentences = ["; ".join(unresolved) or (done.stdout + done.stderr)[-500:].strip()]
     sentences += [f"{url}: {reason}" for url, reason in failures.items()]
-    sentences.append(f"Check the coordinates and spark_maven_repositories ({', '.join(map(artifacts.public_url, repositories))})")
+    sentences.append(f"Check the coordinates and spark_maven_repositories ({', '.join(map(artifacts.strip_url_secrets, repositories))})")
     message = ". ".join(sentences) + "."
     return f"{message} {artifacts.OFFLINE_HINT}" if failures else message

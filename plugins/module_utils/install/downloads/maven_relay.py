@@ -31,7 +31,7 @@ class Relay(http.server.ThreadingHTTPServer):
 
 
 @contextlib.contextmanager
-def running(repositories: Sequence[str]) -> Iterator[Relay]:
+def run_relay(repositories: Sequence[str]) -> Iterator[Relay]:
     """Run a relay in a thread."""
     with Relay(repositories) as relay:
         threading.Thread(target=relay.serve_forever, daemon=True).start()
@@ -51,18 +51,18 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             return
         for repository in relay.repositories:
             try:
-                self._forward(f"{repository}/{self.path.removeprefix(relay.prefix)}")
+                self._forward_request(f"{repository}/{self.path.removeprefix(relay.prefix)}")
                 return
             except (OSError, http.client.HTTPException, artifacts.ArtifactError) as error:
                 # Only a missing file may come from the next repository. Another repository could have a forged private library.
-                if not _is_missing(error):
-                    relay.failures[artifacts.public_url(repository)] = artifacts.reason_of(error)
+                if not _is_not_found_error(error):
+                    relay.failures[artifacts.strip_url_secrets(repository)] = artifacts.describe_transfer_error(error)
                     break
         self.send_error(HTTPStatus.NOT_FOUND)
 
     do_HEAD = do_GET  # noqa: N815 - The base class requires this name.
 
-    def _forward(self, url: str) -> None:
+    def _forward_request(self, url: str) -> None:
         with artifacts.open_url(url, READ_TIMEOUT_S) as response:
             self.send_response(HTTPStatus.OK)
             length = response.headers.get("Content-Length")
@@ -76,7 +76,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         """Log nothing."""
 
 
-def _is_missing(error: Exception) -> bool:
+def _is_not_found_error(error: Exception) -> bool:
     """Return whether an error means that an http, https or file repository does not have the file."""
     if isinstance(error, urllib.error.HTTPError):
         return error.code == HTTPStatus.NOT_FOUND

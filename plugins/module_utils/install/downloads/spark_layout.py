@@ -15,7 +15,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import IO
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import CHUNK, ArtifactError, sealed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
+    CHUNK,
+    ArtifactError,
+    read_valid_cache_record,
+)
 
 # The jars in Spark's distribution that ZooKeeper's server and CLI need. The list comes from running ZooKeeper 3.6.3 and 3.9.5 with
 # -verbose:class. Netty (without its native libraries) is needed for TLS, and snappy for compressed snapshots.
@@ -54,26 +58,26 @@ class HashingWriter(io.RawIOBase):
         return self._sink.write(data)
 
     @property
-    def sha256(self) -> str:
+    def sha256_digest(self) -> str:
         """The hex digest of all data written so far."""
         return self._hash.hexdigest()
 
 
-def verified_recipe(version: str) -> str:
+def verified_cache_key_prefix(version: str) -> str:
     """Return the prefix of the cache key (recipe) of a package that was verified against a checksum."""
     return f"layout {LAYOUT}, {version} sha256:"
 
 
-def is_verified(cache: Path, version: str) -> bool:
+def has_verified_package(cache: Path, version: str) -> bool:
     """Return whether the controller's cache has a verified package of this version, which can be reused without a checksum."""
     try:
-        found = sealed(cache / f"spark-{version}.tar")
+        found = read_valid_cache_record(cache / f"spark-{version}.tar")
     except OSError:
         return False
-    return found is not None and found[1].get("recipe", "").startswith(verified_recipe(version))
+    return found is not None and found[1].get("recipe", "").startswith(verified_cache_key_prefix(version))
 
 
-def member_target(name: str) -> str | None:
+def path_in_spark_home(name: str) -> str | None:
     """Return the path of an archive member below SPARK_HOME, or None if the member is omitted.
 
     conf/ is omitted because all versions share one configuration. Raises ArtifactError for a path that escapes the directory.
@@ -106,7 +110,7 @@ def check_version(top: str, version: str) -> None:
         )
 
 
-def facts_from(targets: list[str]) -> dict[str, str]:
+def detect_component_versions(targets: list[str]) -> dict[str, str]:
     """Return the versions of Scala, ZooKeeper, py4j and Hadoop, derived from the distribution's file names.
 
     Raises ArtifactError if Scala, ZooKeeper or py4j is missing, because the distribution is then incomplete.
@@ -129,7 +133,7 @@ def facts_from(targets: list[str]) -> dict[str, str]:
     return found
 
 
-def _plain(name: str, size: int, mode: int, mtime: float) -> tarfile.TarInfo:
+def _root_owned_tar_header(name: str, size: int, mode: int, mtime: float) -> tarfile.TarInfo:
     """Return a tar header that is owned by root, so that the archive does not depend on the user who builds it."""
     info = tarfile.TarInfo(name)
     info.size, info.mode, info.mtime = size, mode, int(mtime)
@@ -138,7 +142,7 @@ def _plain(name: str, size: int, mode: int, mtime: float) -> tarfile.TarInfo:
     return info
 
 
-def repack(source: Path, dest: Path, version: str, origin: str) -> tuple[str, dict[str, str]]:
+def repack_distribution(source: Path, dest: Path, version: str, origin: str) -> tuple[str, dict[str, str]]:
     """Repack `source` into `dest`, an uncompressed tar with the layout of SPARK_HOME, and return (sha256, facts).
 
     The output is reproducible, and uncompressed so that hosts unpack it at disk speed.
@@ -157,7 +161,7 @@ def repack(source: Path, dest: Path, version: str, origin: str) -> tuple[str, di
                 if not checked:
                     check_version(member.name.split("/")[0], version)
                     checked = True
-                target = member_target(member.name)
+                target = path_in_spark_home(member.name)
                 if target is None or not (member.isfile() or member.issym() or member.islnk()):
                     continue
                 if member.issym() or member.islnk():
@@ -165,20 +169,23 @@ def repack(source: Path, dest: Path, version: str, origin: str) -> tuple[str, di
                 executable = bool(member.mode & 0o100) or target.split("/")[0] in {"bin", "sbin"}
                 newest = max(newest, member.mtime)
                 if target != "RELEASE":
-                    writer.addfile(_plain(target, member.size, 0o755 if executable else 0o644, member.mtime), reader.extractfile(member))
+                    writer.addfile(
+                        _root_owned_tar_header(target, member.size, 0o755 if executable else 0o644, member.mtime),
+                        reader.extractfile(member),
+                    )
                 targets.append(target)
-            facts = facts_from(targets)
+            facts = detect_component_versions(targets)
             # Only Apache's tarball has a RELEASE file. Write one for both formats that also records the source.
             release = f"Spark {version} built for Hadoop {facts.get('hadoop_version', '3')}\nSource: {origin}\n".encode()
-            writer.addfile(_plain("RELEASE", len(release), 0o644, newest), io.BytesIO(release))
+            writer.addfile(_root_owned_tar_header("RELEASE", len(release), 0o644, newest), io.BytesIO(release))
     except (tarfile.TarError, EOFError, OSError) as error:
         if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
             raise ArtifactError(f"{dest.parent} lacks space for Spark's distribution (about 1 GiB): {error.strerror}.") from error
         raise ArtifactError(f"{source} cannot be read as a tar archive: {error}") from error
-    return hashing.sha256, facts
+    return hashing.sha256_digest, facts
 
 
-def zookeeper_tar(spark_tar: Path, dest: Path, facts: Mapping[str, str]) -> str:
+def write_zookeeper_tar(spark_tar: Path, dest: Path, facts: Mapping[str, str]) -> str:
     """Write a tar with ZooKeeper's jars (lib/*.jar) and a RELEASE file from a repacked Spark, and return its SHA-256."""
     with (
         tarfile.open(spark_tar, "r:") as reader,
@@ -190,7 +197,7 @@ def zookeeper_tar(spark_tar: Path, dest: Path, facts: Mapping[str, str]) -> str:
             match = _ZOOKEEPER_JAR.fullmatch(member.name)
             newest = max(newest, member.mtime)
             if match:
-                writer.addfile(_plain(f"lib/{match[1]}", member.size, 0o644, member.mtime), reader.extractfile(member))
+                writer.addfile(_root_owned_tar_header(f"lib/{match[1]}", member.size, 0o644, member.mtime), reader.extractfile(member))
         release = f"ZooKeeper {facts['zookeeper_version']} from Spark's jars\n".encode()
-        writer.addfile(_plain("RELEASE", len(release), 0o644, newest), io.BytesIO(release))
-    return hashing.sha256
+        writer.addfile(_root_owned_tar_header("RELEASE", len(release), 0o644, newest), io.BytesIO(release))
+    return hashing.sha256_digest

@@ -71,7 +71,7 @@ class Target:
             )
 
     @classmethod
-    def parse(cls, text: str) -> Target:
+    def parse_target(cls, text: str) -> Target:
         """Parse a target such as ``3.11-x86_64``. Raises TreeError."""
         python, _, machine = text.partition("-")
         return cls(python, machine)
@@ -110,7 +110,7 @@ def parse_lock(text: str) -> list[Pin]:
     return pins
 
 
-def write_lock(wheels: Mapping[str, str], head: str) -> str:
+def format_lock(wheels: Mapping[str, str], head: str) -> str:
     """Return the text of a lock file; ``wheels`` is file name -> SHA-256. Raises TreeError when a distribution has two versions."""
     found: dict[str, tuple[str, set[str]]] = {}
     for file_name, digest in wheels.items():
@@ -126,7 +126,7 @@ def write_lock(wheels: Mapping[str, str], head: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def check_wheels(target: Target, pins: Sequence[Pin], wheels: Mapping[str, str]) -> None:
+def verify_pinned_wheels(target: Target, pins: Sequence[Pin], wheels: Mapping[str, str]) -> None:
     """Raise TreeError unless ``wheels`` (file name -> SHA-256) are exactly the pinned ones."""
     known = {digest for pin in pins for digest in pin.digests}
     unpinned = [name for name, digest in wheels.items() if digest not in known]
@@ -145,7 +145,7 @@ def source_digest(files: Mapping[str, bytes]) -> str:
     return digest.hexdigest()
 
 
-def source_files(directory: Path) -> dict[str, bytes]:
+def read_source_files(directory: Path) -> dict[str, bytes]:
     """Return a package's source files by name, without caches and build metadata. Raises OSError."""
     skipped = ("__pycache__", "build", "dist")
     found = {}
@@ -156,7 +156,7 @@ def source_files(directory: Path) -> dict[str, bytes]:
     return found
 
 
-def wheel_files(path: Path) -> dict[str, bytes]:
+def read_wheel_files(path: Path) -> dict[str, bytes]:
     """Return the files that a wheel installs into site-packages, without tests and installation records. Raises TreeError."""
     found: dict[str, bytes] = {}
     try:
@@ -176,7 +176,7 @@ def wheel_files(path: Path) -> dict[str, bytes]:
     return found
 
 
-def entry_point(files: Mapping[str, bytes], command: str) -> tuple[str, str]:
+def find_entry_point(files: Mapping[str, bytes], command: str) -> tuple[str, str]:
     """Return module and function of a console script from a wheel's entry_points.txt. Raises TreeError."""
     for name, content in files.items():
         if name.endswith(".dist-info/entry_points.txt"):
@@ -186,7 +186,7 @@ def entry_point(files: Mapping[str, bytes], command: str) -> tuple[str, str]:
     raise TreeError(f"the wheel has no command {command}")
 
 
-def check_complete(source: Mapping[str, bytes], wheel: Mapping[str, bytes], package: str) -> None:
+def verify_wheel_is_complete(source: Mapping[str, bytes], wheel: Mapping[str, bytes], package: str) -> None:
     """Raise TreeError if a source module or data file is missing from the wheel because pyproject.toml omits it."""
     kinds = (".py", ".j2", ".html", ".css", ".js", ".svg")
     wanted = [name for name in source if name.endswith(kinds) and not name.startswith(BUILDS_IT)]
@@ -204,7 +204,7 @@ class Tree:
     content: bytes
 
 
-def pack(target: Target, version: str, entry: tuple[str, str], wheels: Iterable[Mapping[str, bytes]], python: str) -> Tree:
+def pack_archive(target: Target, version: str, entry: tuple[str, str], wheels: Iterable[Mapping[str, bytes]], python: str) -> Tree:
     """Return a reproducible archive of the wheels' files. Raises TreeError if two wheels have different content for one path."""
     script = ENTRY.format(python=python, version=target.python, module=entry[0], function=entry[1])
     files: dict[str, bytes] = {"bin/sparkd": script.encode()}

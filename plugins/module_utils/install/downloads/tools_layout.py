@@ -50,12 +50,12 @@ class Wheel:
             raise BundleError(f"{self.sha256!r} is not a valid SHA-256 digest for {self.file_name}")
 
     @property
-    def name(self) -> str:
+    def package_name(self) -> str:
         """Name of the distribution."""
         return self.file_name.split("-")[0]
 
     @property
-    def version(self) -> str:
+    def package_version(self) -> str:
         """Version of the distribution."""
         return self.file_name.split("-")[1]
 
@@ -69,7 +69,7 @@ class Bundle:
     content: bytes
 
 
-def members(package: Path, wheel: Path) -> dict[str, bytes]:
+def collect_archive_files(package: Path, wheel: Path) -> dict[str, bytes]:
     """Return the archive's files by name, without tests and metadata. Raises BundleError."""
     result = {f"bin/{package.name}": ENTRY.format(package=package.name).encode()}
     for directory in (package, package.parent / "probes"):
@@ -89,11 +89,11 @@ def members(package: Path, wheel: Path) -> dict[str, bytes]:
     return result
 
 
-def pack(package: Path, wheel: Path) -> Bundle:
+def pack_archive(package: Path, wheel: Path) -> Bundle:
     """Return a reproducible archive of the package and the wheel. Raises BundleError, OSError."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-        for name, content in sorted(members(package, wheel).items()):
+        for name, content in sorted(collect_archive_files(package, wheel).items()):
             info = tarfile.TarInfo(name)
             info.size = len(content)
             info.mode = 0o755 if name.startswith("bin/") else 0o644

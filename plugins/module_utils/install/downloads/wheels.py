@@ -19,12 +19,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
     ArtifactError,
     Bundle,
     cache_lock,
-    digest_of,
-    seal,
-    sealed,
-    without_logins,
+    file_digest,
+    read_valid_cache_record,
+    redact_logins,
+    write_cache_record,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, check_wheels, parse_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (
+    Target,
+    parse_lock,
+    verify_pinned_wheels,
+)
 
 PIP_TIMEOUT_S = 600
 #: The build requirement of sparkd and pyspark, and the folder of its wheel in the cache and in a bundle.
@@ -32,9 +36,9 @@ SETUPTOOLS = "setuptools>=75"
 BUILD_FOLDER = "wheels/build"
 
 
-def pip_reason(output: str) -> str:
+def summarize_pip_error(output: str) -> str:
     """Return the lines of pip's output that explain a failure, without logins."""
-    lines = [line.strip() for line in without_logins(output).splitlines() if line.strip() and not line.startswith("[notice]")]
+    lines = [line.strip() for line in redact_logins(output).splitlines() if line.strip() and not line.startswith("[notice]")]
     retries = [line for line in lines if "Retrying" in line]
     causes = [line for line in lines if line not in retries and not re.match(r"note: |hint: |WARNING: Location ", line)]
     return " | ".join(line.removeprefix("ERROR: ") for line in [*retries[-1:], *causes[-12:]])
@@ -53,7 +57,7 @@ def run_pip(
     except subprocess.TimeoutExpired:
         raise ArtifactError(f"pip did not {what} within {timeout} s. {fix}") from None
     if done.returncode != 0:
-        reason = pip_reason(done.stderr or done.stdout) or f"exit code {done.returncode}"
+        reason = summarize_pip_error(done.stderr or done.stdout) or f"exit code {done.returncode}"
         raise ArtifactError(f"pip could not {what}: {reason.rstrip('.')}. {fix}")
 
 
@@ -75,24 +79,24 @@ def download(
         return [path.replace(into / path.name) for path in sorted(dest.iterdir())]
 
 
-def pinned_wheel(name: str, sha256: str, cache: Path, bundle: str = "") -> Path:
+def fetch_pinned_wheel(name: str, sha256: str, cache: Path, bundle: str = "") -> Path:
     """Return one pure Python wheel from the cache, else from the bundle, else from the index. Raises ArtifactError, OSError."""
     path = cache / "wheels" / name
     with cache_lock(path.parent, name):
-        if path.exists() and digest_of(path) == sha256:
+        if path.exists() and file_digest(path) == sha256:
             return path
         if bundle:
             source = Bundle(bundle)
             if source.digests.get(f"wheels/{name}") != sha256:
-                raise source.lacks(f"{name} (sha256:{sha256})")
-            source.copy(f"wheels/{name}", path)
+                raise source.missing_software_error(f"{name} (sha256:{sha256})")
+            source.copy_bundle_file(f"wheels/{name}", path)
             return path
         package, version = name.split("-")[:2]
         options = ["--no-deps", "--only-binary=:all:", "--require-hashes"]
         return download(name, f"{package}=={version} --hash=sha256:{sha256}", options, path.parent)[0]
 
 
-def target_wheels(target: Target, lock: str, cache: Path, bundle: str = "", what: str = "sparkd's wheels") -> list[Path]:
+def fetch_target_wheels(target: Target, lock: str, cache: Path, bundle: str = "", what: str = "sparkd's wheels") -> list[Path]:
     """Return the wheels that the text of a lock file pins for a target, from the cache, else from the bundle, else from the index.
 
     Raises ArtifactError, TreeError, OSError.
@@ -100,47 +104,47 @@ def target_wheels(target: Target, lock: str, cache: Path, bundle: str = "", what
     pins, house = parse_lock(lock), cache / "wheels" / str(target)
     known = {digest for pin in pins for digest in pin.digests}
 
-    def present() -> dict[str, str]:
-        return {path.name: digest for path in sorted(house.glob("*.whl")) if (digest := digest_of(path)) in known}
+    def cached_wheel_digests() -> dict[str, str]:
+        return {path.name: digest for path in sorted(house.glob("*.whl")) if (digest := file_digest(path)) in known}
 
-    found = present()
+    found = cached_wheel_digests()
     if missing := [pin for pin in pins if not pin.digests & set(found.values())]:
         if bundle:
             source = Bundle(bundle)
-            offered = {source.digests[name]: name for name in source.names(f"wheels/{target}")}
+            offered = {source.digests[name]: name for name in source.list_bundle_files(f"wheels/{target}")}
             if absent := [f"{pin.name} {pin.version}" for pin in missing if not pin.digests & offered.keys()]:
                 lacking = f"{what} for Python {target.python} on {target.machine} ({', '.join(absent)})"
-                raise source.lacks(lacking, f", and with {target} in bundle_host_platforms")
+                raise source.missing_software_error(lacking, f", and with {target} in bundle_host_platforms")
             for digest in known & offered.keys():
-                source.copy(offered[digest], cache / offered[digest])
+                source.copy_bundle_file(offered[digest], cache / offered[digest])
         else:
             options = ["--no-deps", "--require-hashes", f"--find-links={house}", *target.pip_options()]
             download(f"{what} for {target} into {house}", lock, options, house)
-        found = present()
-        check_wheels(target, pins, found)
+        found = cached_wheel_digests()
+        verify_pinned_wheels(target, pins, found)
     return [house / name for name in found]
 
 
-def setuptools_wheel(cache: Path, bundle: str = "") -> Path:
+def fetch_setuptools_wheel(cache: Path, bundle: str = "") -> Path:
     """Return a wheel of setuptools from the cache, else from the bundle, else from the index. Raises ArtifactError, OSError."""
     house = cache / BUILD_FOLDER
     with cache_lock(house, "setuptools"):
         for path in sorted(house.glob("setuptools-*.whl")):
-            if sealed(path):
+            if read_valid_cache_record(path):
                 return path
         if bundle:
             source = Bundle(bundle)
-            names = source.names(BUILD_FOLDER)
+            names = source.list_bundle_files(BUILD_FOLDER)
             if not names:
-                raise source.lacks("setuptools, which builds sparkd")
-            source.copy(names[0], path := cache / names[0])
+                raise source.missing_software_error("setuptools, which builds sparkd")
+            source.copy_bundle_file(names[0], path := cache / names[0])
         else:
             path = download(f"{SETUPTOOLS} for the build", SETUPTOOLS, ["--no-deps", "--only-binary=:all:"], house)[0]
-        seal(path, digest_of(path), {})
+        write_cache_record(path, file_digest(path), {})
         return path
 
 
-def build_environment(setuptools: Path, scratch: Path) -> dict[str, str]:
+def prepare_build_environment(setuptools: Path, scratch: Path) -> dict[str, str]:
     """Unpack setuptools into a directory, and return the environment variables for a pip command with --no-build-isolation.
 
     Build isolation is avoided for two reasons. An isolated build needs a package index. It also passes the index URL, including any

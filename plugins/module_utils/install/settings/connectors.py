@@ -7,11 +7,11 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONDITIONAL_WRITES, CONNECTORS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import SCALA_SUFFIX, numbers_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import SCALA_SUFFIX, parse_version
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 Variables = Mapping[str, Any]
@@ -34,7 +34,7 @@ _DELTA_CODE = re.compile(r"delta-(?:spark|core)_|DeltaSparkSessionExtension|Delt
 _S3A = "org.apache.hadoop.fs.s3a."
 
 
-def entries(given: Iterable[Any] | None) -> list[str]:
+def parse_entries(given: Iterable[Any] | None) -> list[str]:
     """Return the sorted entries of spark_connectors. Raises ValueError."""
     found = sorted({text.replace(":jar:", ":") if ":" in text else text.lower() for entry in given or () if (text := str(entry).strip())})
     for entry in found:
@@ -43,44 +43,52 @@ def entries(given: Iterable[Any] | None) -> list[str]:
     return found
 
 
-def minor(version: str) -> str:
+def minor_version(version: str) -> str:
     """Return the minor version of a Spark release, such as 4.1."""
     return ".".join(version.split(".")[:2])
 
 
-def mismatch(name: str, version: str, lines: Mapping[str, Mapping[str, Any]]) -> str:
+def describe_version_mismatch(name: str, version: str, lines: Mapping[str, Mapping[str, Any]]) -> str:
     """Return why a jar's name or coordinates do not fit a Spark release, or an empty string. `lines` is cluster_spark_lines."""
-    actual = {**lines.get(minor(version), {}), "spark": minor(version)}
+    actual = {**lines.get(minor_version(version), {}), "spark": minor_version(version)}
     for subject, pattern in _BUILT_FOR.items():
         if (match := re.search(pattern, name)) and match[1] != (has := actual.get(subject.lower(), match[1])):
             return f"{name} is built for {subject} {match[1]}, but Spark {version} needs a build for {subject} {has}."
     return ""
 
 
-def release(entry: str, version: str) -> str:
+def release_coordinates(entry: str, version: str) -> str:
     """Return an entry's coordinates with placeholders, or an empty string if it has no release for a Spark version."""
     releases = CONNECTORS[entry].releases if entry in CONNECTORS else {"": entry}
-    fitting = (first for first in releases if minor(first) in ("", minor(version)) and numbers_of(first) <= numbers_of(version))
+    fitting = (
+        first
+        for first in releases
+        if minor_version(first) in ("", minor_version(version)) and parse_version(first) <= parse_version(version)
+    )
     return str(next(map(releases.get, fitting), ""))
 
 
-def selected(variables: Variables) -> list[str]:
+def required_connectors(variables: Variables) -> list[str]:
     """Return the entries of spark_connectors, and the connectors that those entries and the catalog need. Raises ValueError."""
-    names = entries(variables.get("spark_connectors"))
+    names = parse_entries(variables.get("spark_connectors"))
     if "delta-connect" in names:
         names.append("delta")
-    if catalog_settings.url_of(variables):
+    if catalog_settings.catalog_url(variables):
         names.append("postgresql")
-    return entries(names)
+    return parse_entries(names)
 
 
-def of_version(variables: Variables, version: str = "") -> list[str]:
+def connectors_for_version(variables: Variables, version: str = "") -> list[str]:
     """Return the entries that a Spark version gets. The default is spark_version. Raises ValueError."""
-    found = selected(variables)
+    found = required_connectors(variables)
     if not found:
         return []
     version = version or str(variables["spark_version"])
-    return [entry for entry in found if release(entry, version) and not mismatch(entry, version, variables["cluster_spark_lines"])]
+    return [
+        entry
+        for entry in found
+        if release_coordinates(entry, version) and not describe_version_mismatch(entry, version, variables["cluster_spark_lines"])
+    ]
 
 
 def parse_lock(text: str | bytes) -> Lock:
@@ -88,7 +96,7 @@ def parse_lock(text: str | bytes) -> Lock:
     try:
         lock: Lock = json.loads(text)
         for part in lock.values():
-            entries(part["connectors"])
+            parse_entries(part["connectors"])
             if not all(re.fullmatch(r"(\w[\w.+-]*/){3,}\w[\w.+-]*\.jar [0-9a-f]{64}", " ".join(jar)) for jar in part["jars"].items()):
                 raise ValueError
     except (ValueError, TypeError, KeyError, AttributeError):
@@ -96,7 +104,7 @@ def parse_lock(text: str | bytes) -> Lock:
     return lock
 
 
-def lock_text(lock: Lock) -> str:
+def format_lock(lock: Lock) -> str:
     """Return the content of a lock file."""
     return json.dumps(lock, indent=1, sort_keys=True) + "\n"
 
@@ -123,11 +131,11 @@ def has_delta(variables: Variables) -> bool:
 
 def uses_conditional_writes(variables: Variables) -> bool:
     """Return whether spark_defaults leaves conditional writes on."""
-    defaults = written(as_dict(variables.get("spark_defaults")) or {})
+    defaults = flatten_properties(as_dict(variables.get("spark_defaults")) or {})
     return defaults.get(CONDITIONAL_WRITES, "").strip().lower() != "false"
 
 
-def s3_conditional_writes(variables: Variables) -> str:
+def s3_conditional_writes_mode(variables: Variables) -> str:
     """Return the option of host_verify that says whether the S3 server must support conditional writes."""
     if not uses_conditional_writes(variables):
         return "unused"
@@ -136,7 +144,7 @@ def s3_conditional_writes(variables: Variables) -> str:
 
 def s3_properties(variables: Variables, with_keys: bool = True) -> dict[str, Any]:
     """Return the properties that the spark_s3_* variables set. They name no class that a driver without the connector would load."""
-    if "s3" not in entries(variables.get("spark_connectors")):
+    if "s3" not in parse_entries(variables.get("spark_connectors")):
         return {}
     endpoint = str(variables["spark_s3_endpoint"] or "").strip().rstrip("/")
     is_compatible = bool(endpoint) and ".amazonaws.com" not in endpoint

@@ -25,7 +25,7 @@ HIDDEN_WARNINGS = (
 )
 
 
-def properties(variables: Variables) -> dict[str, str]:
+def computed_properties(variables: Variables) -> dict[str, str]:
     """Return the computed Spark properties, and the record of the adaptive defaults."""
     computed = dict(computed_sizes(variables)["properties"]) if variables.get("spark_auto_size") else {}
     if variables["spark_daemons"] != "sparkd":
@@ -38,10 +38,10 @@ def properties(variables: Variables) -> dict[str, str]:
         if not adaptive_defaults.is_turned_off(explicit, adaptive_defaults.PARALLELISM_FIRST):
             computed[adaptive_defaults.COALESCED_PARTITIONS] = parallelism
     core_mb = 0
-    planned = sizes.ComputedSizes.parse(computed.get(sizes.PROPERTY, ""))
+    planned = sizes.ComputedSizes.parse_sizes_property(computed.get(sizes.PROPERTY, ""))
     if planned is not None:
         core_mb = planned.worker_mb // planned.worker_cores
         computed.setdefault(adaptive_defaults.RESULT_SIZE, f"{adaptive_defaults.DEFAULT_RESULT_SIZE_MB}m")
-    defaults = computed | recommended.spark_defaults(variables)
+    defaults = computed | recommended.effective_spark_defaults(variables)
     adaptive = {key: defaults[key] for key in adaptive_defaults.ADAPTED_KEYS if key in defaults and key not in explicit}
     return computed | {adaptive_defaults.PROPERTY: str(adaptive_defaults.Record(core_mb, adaptive))}

@@ -32,7 +32,7 @@ def queue_options(
     return dict(sorted((options | sparkd_options(more, "master")).items()))
 
 
-def validate(queues: Mapping[str, Any]) -> list[tuple[str, Any, str]]:
+def validate_queues(queues: Mapping[str, Any]) -> list[tuple[str, Any, str]]:
     """Return the errors in spark_queues as (path within the variable, value, explanation)."""
     errors: list[tuple[str, Any, str]] = []
     wellformed = {}

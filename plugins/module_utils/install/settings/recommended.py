@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 
@@ -36,19 +36,19 @@ class Property:
 
 def explicit_properties(variables: Variables) -> dict[str, str]:
     """Return the entries of spark_defaults."""
-    return written(as_dict(variables.get("spark_defaults")) or {})
+    return flatten_properties(as_dict(variables.get("spark_defaults")) or {})
 
 
-def _is_turned_off(variables: Variables, name: str) -> bool:
+def _is_property_disabled(variables: Variables, name: str) -> bool:
     return bool(adaptive_defaults.is_turned_off(explicit_properties(variables), name))
 
 
 def _uses_shuffle_service(variables: Variables) -> bool:
-    return bool(as_bool(variables.get("spark_shuffle_service"))) and not _is_turned_off(variables, "spark.shuffle.service.enabled")
+    return bool(as_bool(variables.get("spark_shuffle_service"))) and not _is_property_disabled(variables, "spark.shuffle.service.enabled")
 
 
 def _keeps_shuffle_files(variables: Variables) -> bool:
-    return _uses_shuffle_service(variables) or not _is_turned_off(variables, "spark.dynamicAllocation.shuffleTracking.enabled")
+    return _uses_shuffle_service(variables) or not _is_property_disabled(variables, "spark.dynamicAllocation.shuffleTracking.enabled")
 
 
 def _keeps_cached_blocks(variables: Variables) -> bool:
@@ -85,6 +85,6 @@ PROPERTIES = (
 )
 
 
-def spark_defaults(variables: Variables) -> dict[str, str]:
+def effective_spark_defaults(variables: Variables) -> dict[str, str]:
     """Return the recommended Spark properties, overridden by the entries of spark_defaults."""
     return {row.name: row.value for row in PROPERTIES if row.condition.holds(variables)} | explicit_properties(variables)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import (
     SECRET_KEY,
     Secret,
-    is_commonplace,
+    find_secrets,
+    is_harmless_value,
     is_secret,
-    secrets_in,
 )
 
-__all__ = ["SECRET_KEY", "Secret", "is_commonplace", "is_secret", "secrets_in"]
+__all__ = ["SECRET_KEY", "Secret", "find_secrets", "is_harmless_value", "is_secret"]

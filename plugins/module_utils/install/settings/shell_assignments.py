@@ -11,22 +11,22 @@ from typing import Any
 _STATEMENT = re.compile(r"""(?<![^\s;&|(])(?:#.*|([A-Za-z_]\w*)(\+?)=((?:"(?:\\.|[^"\\])*"|'[^']*'|\$\{[^}"']*\}|\\.|[^\s;&|"'\\])*))""")
 
 
-def lines_of(value: Any) -> list[str]:
+def to_lines(value: Any) -> list[str]:
     """Return the entries of a list, or the lines of a block of text."""
     lines = value.splitlines() if isinstance(value, str) else value if isinstance(value, list) else []
     # An entry that refers to a variable of a role that is not loaded is undefined, and converting it to text would fail.
     return [line for line in lines if isinstance(line, str)]
 
 
-def possible(lines: Iterable[str]) -> Iterator[tuple[str, bool, str]]:
+def find_all_assignments(lines: Iterable[str]) -> Iterator[tuple[str, bool, str]]:
     """Yield (name, appends, unexpanded value) for every assignment, even after a condition or another command."""
     for name, append, word in _STATEMENT.findall("\n".join(lines).replace("\\\n", "")):
         if name:
             yield name, bool(append), " ".join(shlex.split(word))
 
 
-def leading(line: str) -> Iterator[tuple[str, str | None]]:
-    """Yield (name, value) for each NAME=value that no command other than `export` precedes in an entry of `lines_of`.
+def find_leading_assignments(line: str) -> Iterator[tuple[str, str | None]]:
+    """Yield (name, value) for each NAME=value that no command other than `export` precedes in an entry of `to_lines`.
 
     The value is None if it contains an expansion or continues on the next line.
     """

@@ -17,16 +17,20 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
     spark_security,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import heap
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import key_values, keys_of, sparkd_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import to_xmx_size
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import (
+    keys_for_variables,
+    sparkd_options,
+    variables_to_properties,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties, to_property_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import SECRET_KEY as SECRET_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security import is_secure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_packages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import has_launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import uses_job_launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import add_connector_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 Variables = Mapping[str, Any]
@@ -57,17 +61,17 @@ APPLICATION_LOGGERS = {
 }
 
 
-def is_sparkd(variables: Variables) -> bool:
+def uses_sparkd(variables: Variables) -> bool:
     """Return whether the daemon implementation is sparkd."""
     return bool(variables["spark_daemons"] == "sparkd")
 
 
-def python_launcher(variables: Variables) -> str:
+def python_launcher_path(variables: Variables) -> str:
     """Return the path of the script that starts Python with spark_python_packages, or an empty string without packages."""
     return f"{variables['cluster_packages_dir']}/{python_packages.LAUNCHER}" if variables.get("spark_python_packages") else ""
 
 
-def worker_offer(variables: Variables) -> tuple[int, str]:
+def worker_cores_and_memory(variables: Variables) -> tuple[int, str]:
     """Return the cores and the memory that this host's worker offers. With 0 or "", the worker uses its own default."""
     cores = variables["spark_worker_cores"]
     memory = variables["spark_worker_memory"]
@@ -87,18 +91,18 @@ def host_loss_properties(variables: Variables) -> dict[str, str]:
     if variables["spark_silence_restarts_drivers"]:
         names.append("spark_silence_restarts_drivers")
     # A Java property would hide the user's entry in spark-defaults.conf or in the environment.
-    assigned = [name for name, _, _ in shell_assignments.possible(environment_lines(variables))]
-    explicit = {*recommended.explicit_properties(variables), *given_environment(variables), *assigned}
-    return key_values(variables, *(name for name in names if explicit.isdisjoint(keys_of(name))))
+    assigned = [name for name, _, _ in shell_assignments.find_all_assignments(environment_lines(variables))]
+    explicit = {*recommended.explicit_properties(variables), *inventory_environment(variables), *assigned}
+    return variables_to_properties(variables, *(name for name in names if explicit.isdisjoint(keys_for_variables(name))))
 
 
-def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:
+def spark_env_sections(variables: Variables) -> dict[str, dict[str, str]]:
     """Return the variables of spark-env.sh, grouped by the comment that heads each section of the file.
 
     Any change to the content of spark-env.sh restarts the daemons of existing clusters, even a change to a section's comment.
     """
     level = variables["spark_log_level"]
-    worker_cores, worker_memory = worker_offer(variables)
+    worker_cores, worker_memory = worker_cores_and_memory(variables)
     sections = {
         "Installation paths and directories": {
             "JAVA_HOME": variables["cluster_java_home"],
@@ -106,7 +110,7 @@ def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:
             "SPARK_SCALA_VERSION": variables["cluster_scala_line"],
             "HADOOP_HOME": variables["spark_hadoop_home"],
             "HADOOP_CONF_DIR": variables["spark_hadoop_conf_dir"],
-            "PYSPARK_PYTHON": python_launcher(variables) or variables["spark_python"],
+            "PYSPARK_PYTHON": python_launcher_path(variables) or variables["spark_python"],
             "SPARK_CONF_DIR": variables["spark_conf_dir"],
             "SPARK_LOG_DIR": variables["spark_log_dir"],
             "SPARK_LOCAL_DIRS": ",".join(map(str, variables["spark_local_dir"])),
@@ -126,47 +130,47 @@ def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:
         },
         "Masters accept only workers that have the cluster secret": {"SPARKD_APACHE_WORKERS": "false" if is_secure(variables) else ""},
         "The log level of sparkd (default: info)": {
-            "SPARKD_LOG_LEVEL": {"info": "", "trace": "debug"}.get(level, level) if is_sparkd(variables) else "",
+            "SPARKD_LOG_LEVEL": {"info": "", "trace": "debug"}.get(level, level) if uses_sparkd(variables) else "",
         },
     }
-    given = given_environment(variables)
+    given = inventory_environment(variables)
     computed = {
-        comment: {name: value for name, value in written(values).items() if value and name not in given}
+        comment: {name: value for name, value in flatten_properties(values).items() if value and name not in given}
         for comment, values in sections.items()
     }
     return computed | {"From spark_environment": given}
 
 
-def given_environment(variables: Variables) -> dict[str, str]:
+def inventory_environment(variables: Variables) -> dict[str, str]:
     """Return the variables of spark_environment that have a value."""
-    return {name: value for name, value in written(variables["spark_environment"]).items() if value}
+    return {name: value for name, value in flatten_properties(variables["spark_environment"]).items() if value}
 
 
-def default_assignment(name: str, value: str) -> str:
+def format_shell_default(name: str, value: str) -> str:
     """Return a shell line that sets a variable unless the caller has set it."""
     assignment = f"{name}={shlex.quote(value)}"
     return assignment if SESSION_VARIABLES.fullmatch(name) else f'[ -n "${{{name}:-}}" ] || {assignment}'
 
 
-def follows_virtual_environment(variables: Variables) -> bool:
+def uses_active_virtualenv(variables: Variables) -> bool:
     """Return whether PySpark drivers use the submitting user's active virtualenv. They do unless the inventory selects a Python."""
-    chosen = {"PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON"} & given_environment(variables).keys()
-    in_lines = any(name == "PYSPARK_PYTHON" for name, _, _ in shell_assignments.possible(environment_lines(variables)))
+    chosen = {"PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON"} & inventory_environment(variables).keys()
+    in_lines = any(name == "PYSPARK_PYTHON" for name, _, _ in shell_assignments.find_all_assignments(environment_lines(variables)))
     return variables["spark_python"] == variables["cluster_python"] and not chosen and not in_lines
 
 
-def daemon_memory(variables: Variables) -> str:
+def daemon_heap_size(variables: Variables) -> str:
     """Return the daemon heap size for spark-env.sh.
 
     sparkd is not a JVM and gets a constant value. Otherwise, changing spark_daemon_memory would change the file and restart sparkd.
     """
-    return "1g" if is_sparkd(variables) else heap(variables["spark_daemon_memory"])
+    return "1g" if uses_sparkd(variables) else to_xmx_size(variables["spark_daemon_memory"])
 
 
 def environment_lines(variables: Variables) -> list[str]:
     """Return spark_environment_lines as a list. The variable may also be a block of text."""
     lines = variables["spark_environment_lines"]
-    entries = [lines] if isinstance(lines, str) else [text(line) for line in lines or [] if line is not None]
+    entries = [lines] if isinstance(lines, str) else [to_property_text(line) for line in lines or [] if line is not None]
     # Do not split a Vault-encrypted entry into lines, because splitlines() returns plain strings and would lose the `Secret` type.
     return [line for entry in entries for line in ([entry] if isinstance(entry, Secret) else entry.splitlines())]
 
@@ -185,13 +189,13 @@ def login_environment(variables: Variables) -> dict[str, str]:
             "SPARKD_TOKEN_FILE": variables["cluster_sparkd_token_file"],
             "SPARKD_CA_FILE": variables["cluster_web_ca"],
         }
-    elif is_sparkd(variables):
+    elif uses_sparkd(variables):
         exported |= {
             "SPARKD_MASTERS": ",".join(variables["_spark_rest_endpoints"]),
             "SPARKD_TOKEN_FILE": variables["cluster_sparkd_rest_key"],
         }
     # spark-env.sh does not override a variable that the login profile has set. The profile must therefore apply spark_environment itself.
-    exported |= {name: value for name, value in given_environment(variables).items() if name in exported and not is_secret(name, value)}
+    exported |= {name: value for name, value in inventory_environment(variables).items() if name in exported and not is_secret(name, value)}
     return {name: value for name, value in exported.items() if value}
 
 
@@ -203,7 +207,7 @@ def rest_properties(variables: Variables) -> dict[str, Any]:
     if is_secure(variables):
         # spark_user can read the daemons' properties, so the masters read the signing key from their own file.
         filters = {JWS_FILTER: {}}
-    elif is_sparkd(variables):
+    elif uses_sparkd(variables):
         filters = {JWS_FILTER: {"secretKey": variables["__sparkd_secrets"]["rest"], "keysFile": variables["cluster_sparkd_rest_keys"]}}
     else:
         filters = variables["spark_rest_filters"]
@@ -220,7 +224,7 @@ def rest_properties(variables: Variables) -> dict[str, Any]:
     }
 
 
-def short_session_properties(variables: Variables) -> dict[str, str]:
+def zookeeper_tick_properties(variables: Variables) -> dict[str, str]:
     """Return the property that passes ZooKeeper's tick time to sparkd, or an empty mapping.
 
     A sparkd leader may act only while its ZooKeeper session cannot have expired, and that period depends on the tick time. The property is
@@ -237,39 +241,39 @@ def short_session_properties(variables: Variables) -> dict[str, str]:
 def daemon_properties(variables: Variables) -> dict[str, Any]:
     """Return the Java properties of masters and workers."""
     properties: dict[str, Any]
-    if is_sparkd(variables):
+    if uses_sparkd(variables):
         properties = {
-            **key_values(variables, "cluster_name"),
+            **variables_to_properties(variables, "cluster_name"),
             "spark.sparkd.secretFile": variables["cluster_sparkd_secret"],
             "spark.sparkd.stateDir": f"{variables['spark_state_dir']}/sparkd",
             "spark.sparkd.latchRecord": variables["cluster_sparkd_latch_record"],
-            **key_values(variables, "spark_session_timeout_ms"),
+            **variables_to_properties(variables, "spark_session_timeout_ms"),
             "spark.sparkd.zookeeper.secretFile": variables["cluster_sparkd_zookeeper_secret"],
             **host_loss_properties(variables),
         }
     else:
         properties = {"log4j2.configurationFile": f"{variables['spark_conf_dir']}/log4j2-daemon.properties"}
     if variables["spark_tmp_dir"]:
-        properties |= key_values(variables, "spark_tmp_dir")
-    properties |= key_values(variables, "spark_recovery_mode")
+        properties |= variables_to_properties(variables, "spark_tmp_dir")
+    properties |= variables_to_properties(variables, "spark_recovery_mode")
     if variables["spark_recovery_mode"] == "FILESYSTEM":
-        properties |= key_values(variables, "spark_recovery_directory")
+        properties |= variables_to_properties(variables, "spark_recovery_directory")
     elif variables["spark_recovery_mode"] == "ZOOKEEPER":
         properties["spark.deploy.zookeeper.url"] = variables["cluster_zookeeper_connect"]
-        properties |= key_values(variables, "spark_zookeeper_dir")
-        if is_sparkd(variables):
-            properties.update(short_session_properties(variables))
+        properties |= variables_to_properties(variables, "spark_zookeeper_dir")
+        if uses_sparkd(variables):
+            properties.update(zookeeper_tick_properties(variables))
             properties.update(variables.get("cluster_zookeeper_tls_properties", {}))
-    properties |= key_values(variables, "spark_worker_timeout_s")
+    properties |= variables_to_properties(variables, "spark_worker_timeout_s")
     # Apache's daemons support this property since Spark 4.
-    if is_sparkd(variables) or int(variables["cluster_spark_line"].split(".")[0]) >= 4:
-        properties |= key_values(variables, "spark_recovery_timeout_s")
+    if uses_sparkd(variables) or int(variables["cluster_spark_line"].split(".")[0]) >= 4:
+        properties |= variables_to_properties(variables, "spark_recovery_timeout_s")
     if is_secure(variables):
         properties |= spark_security.daemon_properties(variables)
-    return properties | rest_properties(variables) | written(variables["spark_daemon_properties"])
+    return properties | rest_properties(variables) | flatten_properties(variables["spark_daemon_properties"])
 
 
-def _registration_retries(variables: Variables) -> dict[str, int]:
+def _registration_retry_properties(variables: Variables) -> dict[str, int]:
     """Return the properties with which an Apache worker keeps trying to register every 5 to 15 s. Spark 3 lacks these properties.
 
     By default, six such attempts are followed by ten attempts at six times the interval. The total time stays the same, because a worker
@@ -277,22 +281,22 @@ def _registration_retries(variables: Variables) -> dict[str, int]:
     """
     attempts = 6 + 10 * 6
     properties = {"spark.worker.initialRegistrationRetries": attempts, "spark.worker.maxRegistrationRetries": attempts}
-    is_overridden = properties.keys() & written(variables.get("spark_daemon_properties", {})).keys()
+    is_overridden = properties.keys() & flatten_properties(variables.get("spark_daemon_properties", {})).keys()
     return {} if is_overridden or variables["cluster_spark_line"].startswith("3.") else properties
 
 
-def unit_options(variables: Variables, daemon: str) -> dict[str, Any]:
+def systemd_unit_properties(variables: Variables, daemon: str) -> dict[str, Any]:
     """Return the properties in the systemd unit of the master or the worker. A change to spark-env.sh would restart both daemons."""
     options: dict[str, Any] = {}
     if daemon == "master":
         if variables["spark_default_cores"] > 0:
-            options |= key_values(variables, "spark_default_cores")
+            options |= variables_to_properties(variables, "spark_default_cores")
         if variables["cluster_history"]:
             options["spark.master.ui.historyServerUrl"] = variables["cluster_history_url"]
         if variables["spark_job_limits"]:
             options["spark.sparkd.limits.enabled"] = True
-    elif is_sparkd(variables):
-        if has_launcher(variables.get):
+    elif uses_sparkd(variables):
+        if uses_job_launcher(variables.get):
             options["spark.sparkd.worker.launcher"] = launcher.SOCKET
         if homes := [f"{variables['spark_install_root']}/spark-{version}" for version in variables["spark_extra_versions"]]:
             options["spark.sparkd.worker.sparkHomes"] = ",".join(homes)
@@ -301,10 +305,10 @@ def unit_options(variables: Variables, daemon: str) -> dict[str, Any]:
             if variables.get("spark_separate_users"):
                 options["spark.sparkd.worker.shuffleSecrets"] = variables["cluster_shuffle_secrets_dir"]
     else:
-        options |= _registration_retries(variables)
+        options |= _registration_retry_properties(variables)
         if variables["spark_shuffle_service"]:
-            options |= {"spark.shuffle.service.enabled": True, **key_values(variables, "spark_shuffle_port")}
-    if is_sparkd(variables):
+            options |= {"spark.shuffle.service.enabled": True, **variables_to_properties(variables, "spark_shuffle_port")}
+    if uses_sparkd(variables):
         queues = queue_options(variables["spark_queues"]) if daemon == "master" else {}
         options |= sorted((queues | sparkd_options(variables, daemon)).items())
     return options
@@ -328,7 +332,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
 
     Event logging stays off on a host that lacks the shared directory, because a SparkContext would fail to start there.
     """
-    given = recommended.spark_defaults(variables)
+    given = recommended.effective_spark_defaults(variables)
     properties = {**variables["cluster_leaving_properties"], "spark.master": variables["cluster_master_url"]}
     if variables["cluster_event_log_dir"] and event_logs_reachable:
         # Disable rolling event logs. They are directories, and the history server cannot read a directory that another user created.
@@ -338,13 +342,13 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
             "spark.eventLog.rolling.enabled": False,
         }
     properties |= warehouse_properties(variables)
-    properties |= catalog_settings.properties(variables)
-    properties |= catalog_settings.sharing_properties(variables)
-    properties |= job_defaults.properties(variables)
+    properties |= catalog_settings.catalog_properties(variables)
+    properties |= catalog_settings.table_sharing_properties(variables)
+    properties |= job_defaults.computed_properties(variables)
     if variables["spark_tmp_dir"]:
         option = f"-Djava.io.tmpdir={variables['spark_tmp_dir']}"
         properties |= {"spark.driver.defaultJavaOptions": option, "spark.executor.defaultJavaOptions": option}
-    properties |= fetch_timeouts(variables, given)
+    properties |= shuffle_fetch_timeouts(variables, given)
     if variables["spark_shuffle_service"]:
         properties |= shuffle_service_properties(variables, bool(variables.get("spark_separate_users")))
         if machine == "aarch64" and variables["cluster_spark_line"].startswith("3."):
@@ -353,10 +357,14 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
     if is_secure(variables):
         properties |= spark_security.application_properties(variables)
     properties |= python_packages.udf_properties(variables.get("spark_python_packages", ()))
-    return dict(configured(written(properties | connectors.s3_properties(variables) | given), connectors.of_version(variables)))
+    return dict(
+        add_connector_properties(
+            flatten_properties(properties | connectors.s3_properties(variables) | given), connectors.connectors_for_version(variables)
+        )
+    )
 
 
-def fetch_timeouts(variables: Variables, explicit: Mapping[str, str]) -> dict[str, str]:
+def shuffle_fetch_timeouts(variables: Variables, explicit: Mapping[str, str]) -> dict[str, str]:
     """Return the timeouts for shuffle fetches, unless Spark derives them from one of the user's `explicit` properties.
 
     By default, each of the four attempts to fetch from a dead host waits 120 s.
@@ -376,9 +384,9 @@ def warehouse_properties(variables: Variables) -> dict[str, str]:
     return {WAREHOUSE_KEY: f"file://{location}" if location.startswith("/") else location} if location else {}
 
 
-def own_event_log_path(variables: Variables) -> str:
+def local_event_log_path(variables: Variables) -> str:
     """Return the local event log directory that spark_defaults enables, or an empty string."""
-    given = written(variables["spark_defaults"])
+    given = flatten_properties(variables["spark_defaults"])
     location = given.get("spark.eventLog.dir") or "/tmp/spark-events"  # noqa: S108 - This is Spark's default.
     if given.get("spark.eventLog.enabled", "").lower() != "true" or not location.startswith(("/", "file:")):
         return ""

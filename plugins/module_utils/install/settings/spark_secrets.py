@@ -8,8 +8,8 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_commonplace, is_secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_harmless_value, is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
 
 _XML_PROPERTY = re.compile(r"<property\b[^>]*>.*?</property\s*>", re.DOTALL)
 _ASSIGNMENT = re.compile(r"\s*(?:export\s+)?[A-Za-z_]\w*\+?=")
@@ -18,7 +18,7 @@ _PROPERTY_LINE = re.compile(r"\s*([\w.-]+)\s*[=:\s]\s*(.*)", re.DOTALL)
 _LOGICAL_LINE = re.compile(r"(?:.*\\\r?\n)*.*\n?")
 
 
-def digest(text: str, salt: str) -> str:
+def secret_fingerprint(text: str, salt: str) -> str:
     """Return a fingerprint of secret text.
 
     Every user can read the fingerprint, and the text may be a short password. A slow hash (PBKDF2) makes guessing the password expensive.
@@ -26,18 +26,18 @@ def digest(text: str, salt: str) -> str:
     return hashlib.pbkdf2_hmac("sha256", text.encode(), f"spark-ha configuration of {salt}".encode(), 100_000).hex()[:16]
 
 
-def with_redaction(properties: Mapping[str, str], others: Mapping[str, str] | None = None) -> dict[str, str]:
+def add_redaction_pattern(properties: Mapping[str, str], others: Mapping[str, str] | None = None) -> dict[str, str]:
     """Return an application's properties with the pattern that hides their secrets, and those of `others`, in web UIs and event logs."""
-    return {**properties, REDACTION_KEY: redaction_pattern({**(others or {}), **properties})}
+    return {**properties, REDACTION_KEY: build_redaction_pattern({**(others or {}), **properties})}
 
 
-def secret_properties(text: str) -> dict[str, str]:
+def parse_secret_xml_properties(text: str) -> dict[str, str]:
     """Return the properties of a secret file in Hadoop's XML format. All values are secrets, except booleans, classes and small numbers."""
-    found = dict(map(_xml_property, _XML_PROPERTY.findall(text)))
-    return {name: Secret(value) for name, value in found.items() if name and not is_commonplace(value)}
+    found = dict(map(_parse_xml_property, _XML_PROPERTY.findall(text)))
+    return {name: Secret(value) for name, value in found.items() if name and not is_harmless_value(value)}
 
 
-def shell_without_secrets(lines: Sequence[str]) -> list[str]:
+def redact_shell_lines(lines: Sequence[str]) -> list[str]:
     """Return shell lines in which each secret assignment is replaced by a command that does nothing.
 
     A secret can be removed safely only from a comment or a one-line assignment. If any other line contains a secret, the result is an
@@ -47,14 +47,14 @@ def shell_without_secrets(lines: Sequence[str]) -> list[str]:
     for line in lines:
         if not is_secret("", line):
             kept.append(line)
-        elif (line.lstrip().startswith("#") or _is_one_assignment(line)) and "\n" not in line and not (kept and kept[-1].endswith("\\")):
+        elif (line.lstrip().startswith("#") or _is_assignment_only(line)) and "\n" not in line and not (kept and kept[-1].endswith("\\")):
             kept.append(":")
         else:
             return []
     return kept
 
 
-def _is_one_assignment(line: str) -> bool:
+def _is_assignment_only(line: str) -> bool:
     try:
         words = shlex.split(line, comments=True)
     except ValueError:
@@ -62,31 +62,31 @@ def _is_one_assignment(line: str) -> bool:
     return bool(_ASSIGNMENT.match(line)) and all(word == "export" or _ASSIGNMENT.match(word) for word in words) and "$(" not in line
 
 
-def file_without_secrets(name: str, text: str) -> str:
+def redact_config_file(name: str, text: str) -> str:
     """Return a configuration file without its secret settings. A file without secrets is returned unchanged.
 
     Hadoop's XML format and properties files lose only the secret properties. Any other file that contains a secret becomes empty.
     """
     if name.endswith(".xml"):
-        text = _XML_PROPERTY.sub(lambda match: "" if is_secret(*_xml_property(match[0])) else match[0], text)
+        text = _XML_PROPERTY.sub(lambda match: "" if is_secret(*_parse_xml_property(match[0])) else match[0], text)
     elif name.endswith(".properties"):
         text = "".join(line for line in _LOGICAL_LINE.findall(text) if not _is_secret_line(line))
     elif any(_is_secret_line(line) for line in text.splitlines()):
-        return empty_file(name)
-    return empty_file(name) if any(is_secret("", line) for line in text.splitlines() if "=" in line) else text
+        return empty_config_text(name)
+    return empty_config_text(name) if any(is_secret("", line) for line in text.splitlines() if "=" in line) else text
 
 
-def empty_file(name: str) -> str:
+def empty_config_text(name: str) -> str:
     """Return the text of a valid configuration file without settings."""
     return "<configuration/>\n" if name.endswith(".xml") else ""
 
 
-def _xml_property(element: str) -> tuple[str, str]:
-    def child(tag: str) -> str:
+def _parse_xml_property(element: str) -> tuple[str, str]:
+    def xml_child_text(tag: str) -> str:
         match = re.search(rf"<{tag}\s*>(.*?)</{tag}\s*>", element, re.DOTALL)
         return html.unescape(match[1]).strip() if match else ""
 
-    return child("name"), child("value")
+    return xml_child_text("name"), xml_child_text("value")
 
 
 def _is_secret_line(line: str) -> bool:

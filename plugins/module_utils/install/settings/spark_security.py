@@ -56,17 +56,17 @@ def port_problems(variables: Variables, cores: int = 0) -> list[str]:
         return [f"spark_port_range is {size}, but {reason}. Set it to at least {needed}."]
     ranges = port_ranges(variables)
 
-    def shown(name: str) -> str:
+    def format_port_range(name: str) -> str:
         return f"{name} ({ranges[name][0]}-{ranges[name][-1]})"
 
     problems = [
-        f"The range of {shown(name)} must lie between 1024 and {FIRST_EPHEMERAL_PORT - 1}, because Linux uses higher ports for outgoing "
+        f"The range of {format_port_range(name)} must lie between 1024 and {FIRST_EPHEMERAL_PORT - 1}, because Linux uses higher ports for outgoing "
         f"connections. Change {name}, or lower spark_port_range."
         for name, ports in ranges.items()
         if ports.start < 1024 or ports.stop > FIRST_EPHEMERAL_PORT
     ]
     problems += [
-        f"The ranges of {shown(first)} and {shown(second)} overlap. Move one of them, or lower spark_port_range."
+        f"The ranges of {format_port_range(first)} and {format_port_range(second)} overlap. Move one of them, or lower spark_port_range."
         for first, second in itertools.combinations(ranges, 2)
         if ranges[first].start < ranges[second].stop and ranges[second].start < ranges[first].stop
     ]

@@ -51,15 +51,15 @@ class Platform:
     evidence: str = ""
 
 
-def _python3(version: str) -> tuple[Package, ...]:
+def _default_python_package(version: str) -> tuple[Package, ...]:
     return (Package("python3", version, "/usr/bin/python3"),)
 
 
-def _pythons(*versions: str, dot: str = ".") -> tuple[Package, ...]:
+def _python_packages(*versions: str, dot: str = ".") -> tuple[Package, ...]:
     return tuple(Package(f"python{version.replace('.', dot)}", version, f"/usr/bin/python{version}") for version in versions)
 
 
-def _javas(style: tuple[str, str], *versions: int) -> tuple[Package, ...]:
+def _java_packages(style: tuple[str, str], *versions: int) -> tuple[Package, ...]:
     return tuple(Package(style[0].format(version), str(version), style[1].format(version)) for version in versions)
 
 
@@ -72,26 +72,38 @@ _STAND_IN = "Debian 11 with dnf and a local repository, without the vendor's pac
 
 #: The keys are the family and the major version of /etc/os-release.
 PLATFORMS = {
-    ("debian", "12"): Platform("Debian 12", "apt-get", _python3("3.11"), _javas(_DEB, 17), TESTED),
-    ("debian", "13"): Platform("Debian 13", "apt-get", _python3("3.13"), _javas(_DEB, 21, 25), TESTED),
+    ("debian", "12"): Platform("Debian 12", "apt-get", _default_python_package("3.11"), _java_packages(_DEB, 17), TESTED),
+    ("debian", "13"): Platform("Debian 13", "apt-get", _default_python_package("3.13"), _java_packages(_DEB, 21, 25), TESTED),
     # Ubuntu 22.04's package python3.11 is not used, because it is a release candidate.
-    ("ubuntu", "22"): Platform("Ubuntu 22.04", "apt-get", (), _javas(_DEB, 21, 17), DOCUMENTED, "Ubuntu's package lists"),
-    ("ubuntu", "24"): Platform("Ubuntu 24.04", "apt-get", _python3("3.12"), _javas(_DEB, 21, 17, 25), DOCUMENTED, "Ubuntu's package lists"),
-    ("ubuntu", "26"): Platform("Ubuntu 26.04", "apt-get", _python3("3.14"), _javas(_DEB, 21, 17, 25), DOCUMENTED, "Ubuntu's package lists"),
-    ("el", "8"): Platform("RHEL family 8", "dnf", _pythons("3.12", "3.11"), _javas(_EL, 21, 17), DOCUMENTED, "Red Hat's manuals"),
-    ("el", "9"): Platform("RHEL family 9", "dnf", _pythons("3.12", "3.11"), _javas(_EL, 21, 17, 25), SIMULATED, _STAND_IN),
-    ("el", "10"): Platform("RHEL family 10", "dnf", _python3("3.12"), _javas(_EL, 21, 25), DOCUMENTED, "Red Hat's manuals"),
-    ("amzn", "2023"): Platform(
-        "Amazon Linux 2023", "dnf", _pythons("3.12", "3.11"), _javas(_AMAZON, 21, 17, 25), DOCUMENTED, "Amazon's manuals"
+    ("ubuntu", "22"): Platform("Ubuntu 22.04", "apt-get", (), _java_packages(_DEB, 21, 17), DOCUMENTED, "Ubuntu's package lists"),
+    ("ubuntu", "24"): Platform(
+        "Ubuntu 24.04", "apt-get", _default_python_package("3.12"), _java_packages(_DEB, 21, 17, 25), DOCUMENTED, "Ubuntu's package lists"
     ),
-    ("sles", "15"): Platform("SLES 15", "zypper", _pythons("3.11", dot=""), _javas(_SUSE, 21, 17), DOCUMENTED, "SUSE's manuals"),
-    ("sles", "16"): Platform("SLES 16", "zypper", _pythons("3.13", dot=""), _javas(_SUSE, 21, 17, 25), DOCUMENTED, "SUSE's manuals"),
+    ("ubuntu", "26"): Platform(
+        "Ubuntu 26.04", "apt-get", _default_python_package("3.14"), _java_packages(_DEB, 21, 17, 25), DOCUMENTED, "Ubuntu's package lists"
+    ),
+    ("el", "8"): Platform(
+        "RHEL family 8", "dnf", _python_packages("3.12", "3.11"), _java_packages(_EL, 21, 17), DOCUMENTED, "Red Hat's manuals"
+    ),
+    ("el", "9"): Platform("RHEL family 9", "dnf", _python_packages("3.12", "3.11"), _java_packages(_EL, 21, 17, 25), SIMULATED, _STAND_IN),
+    ("el", "10"): Platform(
+        "RHEL family 10", "dnf", _default_python_package("3.12"), _java_packages(_EL, 21, 25), DOCUMENTED, "Red Hat's manuals"
+    ),
+    ("amzn", "2023"): Platform(
+        "Amazon Linux 2023", "dnf", _python_packages("3.12", "3.11"), _java_packages(_AMAZON, 21, 17, 25), DOCUMENTED, "Amazon's manuals"
+    ),
+    ("sles", "15"): Platform(
+        "SLES 15", "zypper", _python_packages("3.11", dot=""), _java_packages(_SUSE, 21, 17), DOCUMENTED, "SUSE's manuals"
+    ),
+    ("sles", "16"): Platform(
+        "SLES 16", "zypper", _python_packages("3.13", dot=""), _java_packages(_SUSE, 21, 17, 25), DOCUMENTED, "SUSE's manuals"
+    ),
 }
 #: The package names that are tried on any other distribution.
 _USUAL = {
-    "apt-get": (_python3(""), _javas(_DEB, 21, 17, 25)),
-    "dnf": (_python3("") + _pythons("3.12", "3.11"), _javas(_EL, 21, 17, 25)),
-    "zypper": (_pythons("3.13", "3.11", dot=""), _javas(_SUSE, 21, 17, 25)),
+    "apt-get": (_default_python_package(""), _java_packages(_DEB, 21, 17, 25)),
+    "dnf": (_default_python_package("") + _python_packages("3.12", "3.11"), _java_packages(_EL, 21, 17, 25)),
+    "zypper": (_python_packages("3.13", "3.11", dot=""), _java_packages(_SUSE, 21, 17, 25)),
     "": ((), ()),
 }
 #: Both the ID in /etc/os-release and Ansible's fact "distribution" in lower case are listed.
@@ -102,7 +114,7 @@ _FAMILIES = {
 }
 
 
-def platform_of(distribution: str, version: str, machine: str, managers: Sequence[str] = MANAGERS) -> Platform:
+def select_platform(distribution: str, version: str, machine: str, managers: Sequence[str] = MANAGERS) -> Platform:
     """Return the platform of a host. If the host has no package manager, the platform has no packages."""
     family = _FAMILIES.get(distribution.lower(), distribution.lower())
     row = PLATFORMS.get((family, version.partition(".")[0]))
@@ -120,14 +132,14 @@ def package_name(name: str, manager: str) -> str:
     return PROGRAMS[name][1].get(manager, name) if name in PROGRAMS else name
 
 
-def query_command(manager: str, names: Sequence[str]) -> str:
-    """Return the command that prints the status of packages for `installed`."""
+def package_status_command(manager: str, names: Sequence[str]) -> str:
+    """Return the command that prints the status of packages for `parse_installed_packages`."""
     if manager == "apt-get":
         return shlex.join(["dpkg-query", "--show", "--showformat=${db:Status-Abbrev}|${Package}\\n", *names])
     return shlex.join(["rpm", "--query", "--queryformat=ii |%{NAME}\\n", *names])
 
 
-def installed(output: str) -> set[str]:
+def parse_installed_packages(output: str) -> set[str]:
     """Return the packages that are completely installed, including held packages."""
     lines = [line.partition("|") for line in output.splitlines()]
     return {name.strip() for state, separator, name in lines if separator and state[1:2] == "i"}
@@ -173,7 +185,7 @@ dnf_install() {{
 """
 
 
-def _preamble(manager: str, lock_wait_s: int) -> str:
+def _package_command_preamble(manager: str, lock_wait_s: int) -> str:
     """Return the start of a package manager's command. dnf waits for its locks by default."""
     waiting = {"apt-get": _APT, "zypper": _ZYPPER}.get(manager, "")
     return f"{_ENVIRONMENT}lock_wait_s={lock_wait_s:d}\n{waiting}"
@@ -181,7 +193,7 @@ def _preamble(manager: str, lock_wait_s: int) -> str:
 
 def install_command(manager: str, names: Sequence[str], cache_valid_s: int, lock_wait_s: int = LOCK_WAIT_S) -> str:
     """Return the command that installs packages without their recommended packages. It fails instead of removing a package."""
-    preamble = _preamble(manager, lock_wait_s)
+    preamble = _package_command_preamble(manager, lock_wait_s)
     packages = shlex.join(names)
     # dnf and zypper fail on a conflict, but they remove a package that a new package obsoletes. Neither has an option like --no-remove.
     if manager == "dnf":
@@ -202,7 +214,7 @@ def is_openssh_excluded(output: str) -> bool:
     return "filtered out by exclude filtering for argument: openssh" in output
 
 
-def lock_holder(output: str) -> str:
+def find_package_lock_holder(output: str) -> str:
     """Return the process whose lock made a package manager's command fail, or "" if the command did not fail for a lock."""
     match = re.search(r"(?:It is held by process|is locked by the application with pid) (\d+(?: \(.*?\))?)", output)
     if match:
@@ -218,7 +230,7 @@ _CONFLICTS = (
 )
 
 
-def conflicts(output: str) -> list[str]:
+def parse_conflicting_packages(output: str) -> list[str]:
     """Return the installed packages that a failed `install_command` would have had to remove."""
     return sorted({name for pattern in _CONFLICTS for names in re.findall(pattern, output) for name in names.replace(",", " ").split()})
 
@@ -260,9 +272,9 @@ def upgrade_command(manager: str, lock_wait_s: int = LOCK_WAIT_S) -> str:
         "dnf": "dnf -q -y --refresh upgrade",
         "zypper": "zypper --quiet --non-interactive update || case $? in 102|103) ;; *) exit 1 ;; esac",
     }
-    return _preamble(manager, lock_wait_s) + commands[manager]
+    return _package_command_preamble(manager, lock_wait_s) + commands[manager]
 
 
-def versions_command(manager: str) -> str:
+def versions_checksum_command(manager: str) -> str:
     """Return the command that prints a checksum of all installed package versions."""
     return f"{'dpkg-query --show' if manager == 'apt-get' else 'rpm --query --all'} | sort | cksum"

@@ -28,13 +28,13 @@ SHA256 = {
 }
 
 
-def urls(version: str, machine: str) -> list[str]:
+def archive_urls(version: str, machine: str) -> list[str]:
     """Return the URLs of a minor version's archive, in order of preference."""
     name = f"cpython-{FULL_VERSIONS[version]}%2B{RELEASE}-{machine}-unknown-linux-gnu-install_only_stripped.tar.gz"
     return [f"{mirror}/{RELEASE}/{name}" for mirror in MIRRORS]
 
 
-def checksum(version: str, machine: str) -> str:
+def archive_checksum(version: str, machine: str) -> str:
     """Return the checksum of a minor version's archive."""
     return f"sha256:{SHA256[FULL_VERSIONS[version], machine]}"
 

@@ -45,20 +45,20 @@ class ExtraPython:
     archive: str = ""
     checksum: str = ""
 
-    def sources(self, machine: str) -> list[str]:
+    def archive_sources(self, machine: str) -> list[str]:
         """Return the archive's URLs, or its path on the controller."""
-        return [self.archive] if self.archive else python_builds.urls(self.version, machine)
+        return [self.archive] if self.archive else python_builds.archive_urls(self.version, machine)
 
-    def checksum_for(self, machine: str) -> str:
+    def archive_checksum(self, machine: str) -> str:
         """Return the archive's checksum."""
-        return self.checksum or python_builds.checksum(self.version, machine)
+        return self.checksum or python_builds.archive_checksum(self.version, machine)
 
     def directory_name(self, machine: str) -> str:
         """Return a directory name that identifies the archive."""
-        return INTERPRETER_PREFIX + parse_checksum(self.checksum_for(machine)).digest[:12]
+        return INTERPRETER_PREFIX + parse_checksum(self.archive_checksum(machine)).digest[:12]
 
 
-def parse(entries: Iterable[object]) -> list[ExtraPython]:
+def parse_entries(entries: Iterable[object]) -> list[ExtraPython]:
     """Return the entries of python_extra_versions, oldest version first. Raises EntryError."""
     by_version: dict[str, ExtraPython] = {}
     for extra in map(_parse_entry, entries):
@@ -98,9 +98,9 @@ def _parse_version(value: object) -> str:
     raise EntryError(f"{shown} is not a supported minor version of Python.", f"choose from {', '.join(PYTHONS)}.")
 
 
-def versions(entries: Iterable[object]) -> list[str]:
+def listed_versions(entries: Iterable[object]) -> list[str]:
     """Return the minor versions of python_extra_versions. Raises EntryError."""
-    return [extra.version for extra in parse(entries)]
+    return [extra.version for extra in parse_entries(entries)]
 
 
 def launcher_path(root: str, version: str) -> str:
@@ -108,7 +108,7 @@ def launcher_path(root: str, version: str) -> str:
     return f"{root}/{version}/{LAUNCHER}"
 
 
-def versions_with(environment: str, probes: Iterable[Probe]) -> list[str]:
+def versions_with_environment(environment: str, probes: Iterable[Probe]) -> list[str]:
     """Return the extra versions for which one of the hosts has an environment."""
     result = []
     for probe in probes:
@@ -134,7 +134,7 @@ class Retention:
     jobs: list[str] | None
 
 
-def retention(version: str, probes: Mapping[str, Probe], services: Collection[str]) -> Retention | None:
+def find_retention_reason(version: str, probes: Mapping[str, Probe], services: Collection[str]) -> Retention | None:
     """Return why the hosts must keep a version that the inventory no longer lists, or None if they may delete it.
 
     A queued job or a pending retry has no process, and the leader does not report a job's Python. Every job that was active at the removal

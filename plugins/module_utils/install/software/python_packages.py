@@ -16,7 +16,11 @@ import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import minor_of, numbers_of, spark_supports
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import (
+    parse_version,
+    spark_supports_python,
+    to_minor_version,
+)
 
 PREFIX = "env-"
 #: Matches an environment's name. The number is the version of the directory layout.
@@ -31,17 +35,17 @@ _HEAD = "# spark_python_packages: "
 Probe = Mapping[str, Any]
 
 
-def lock_head(requirements: Iterable[str]) -> str:
+def lock_header_line(requirements: Iterable[str]) -> str:
     """Return the first line of a lock file, which records the requirements that were resolved."""
     return f"{_HEAD}{json.dumps(sorted(set(requirements)))}\n"
 
 
-def name_of(lock: str) -> str:
+def environment_name(lock: str) -> str:
     """Return the name of the environment for the text of a lock file."""
     return f"{PREFIX}1-{hashlib.sha256(lock.encode()).hexdigest()[:12]}"
 
 
-def deployed(masters: Sequence[Probe]) -> tuple[str, dict[str, str]]:
+def deployed_locks(masters: Sequence[Probe]) -> tuple[str, dict[str, str]]:
     """Return the cluster's current lock, which may be empty, and the locks of all environments on the masters by name."""
     locks = {name: lock for master in masters for name, lock in master["locks"].items()}
     # A master that was unreachable during a change still has the previous environment.
@@ -49,7 +53,7 @@ def deployed(masters: Sequence[Probe]) -> tuple[str, dict[str, str]]:
     return next((locks[master["current"]] for master in latest if master["current"] in locks), ""), locks
 
 
-def launcher(python: str, extra_root: str = "") -> str:
+def build_launcher_script(python: str, extra_root: str = "") -> str:
     """Return the script that starts the interpreter `python`. `extra_root` is its directory if it is one of python_extra_versions."""
     # A bundle names the default Python's environment. An extra version has an environment of the same name.
     bundled = f"{extra_root}/${{{VARIABLE}##*/}}" if extra_root else f"${VARIABLE}"
@@ -81,11 +85,11 @@ def udf_properties(requirements: Iterable[str]) -> dict[str, bool]:
 
 def needs_setuptools(python: str, spark_versions: Iterable[object]) -> bool:
     """Return whether a Python minor version can run an installed Spark 3.5, whose import of distutils fails from Python 3.12 on."""
-    has_spark_3_5 = any(minor_of(str(version)) == "3.5" for version in spark_versions)
-    return has_spark_3_5 and spark_supports("3.5", python) and numbers_of(python) >= (3, 12)
+    has_spark_3_5 = any(to_minor_version(str(version)) == "3.5" for version in spark_versions)
+    return has_spark_3_5 and spark_supports_python("3.5", python) and parse_version(python) >= (3, 12)
 
 
-def needed(probes: Mapping[str, Probe], old: Collection[str], services: Collection[str]) -> dict[str, str]:
+def find_needed_environments(probes: Mapping[str, Probe], old: Collection[str], services: Collection[str]) -> dict[str, str]:
     """Return the old environments that an application may still need, each with the reason.
 
     `services` are the names of applications whose driver is known to run on one of the probed hosts.

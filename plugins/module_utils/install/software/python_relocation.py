@@ -37,22 +37,22 @@ def has_certificates(ca_file: str) -> bool:
     return context.cert_store_stats()["x509_ca"] > 0
 
 
-def has_zones(directory: str) -> bool:
+def has_time_zones(directory: str) -> bool:
     """Return whether a directory contains the time zone database."""
     return Path(directory, "Asia/Tokyo").is_file()
 
 
-def required_variables(ca_file: str, ca_directory: str, zone_path: Sequence[str]) -> dict[str, str]:
+def required_environment_variables(ca_file: str, ca_directory: str, zone_path: Sequence[str]) -> dict[str, str]:
     """Return the variables that an interpreter with these built-in paths needs. A value is empty if no usable path exists."""
     variables = {}
     if not has_certificates(ca_file) and not any(Path(ca_directory).glob("*.0")):
         variables["SSL_CERT_FILE"] = next(filter(has_certificates, CA_FILES), "")
-    if not any(map(has_zones, zone_path)):
-        variables["PYTHONTZPATH"] = next(filter(has_zones, ZONE_DIRECTORIES), "")
+    if not any(map(has_time_zones, zone_path)):
+        variables["PYTHONTZPATH"] = next(filter(has_time_zones, ZONE_DIRECTORIES), "")
     return variables
 
 
-def write_defaults(path: Path, variables: dict[str, str], check_mode: bool) -> bool:
+def write_environment_pth_file(path: Path, variables: dict[str, str], check_mode: bool) -> bool:
     """Write a .pth file that sets the variables unless a job has set them, and return whether the file changes."""
     text = "".join(f"import os; os.environ.setdefault({name!r}, {value!r})\n" for name, value in variables.items() if value)
     if text == (path.read_text(encoding="utf-8") if path.exists() else ""):
@@ -74,9 +74,9 @@ def main() -> None:
     defaults = ssl.get_default_verify_paths()
     os.environ.pop("PYTHONTZPATH", None)
     zoneinfo.reset_tzpath()
-    variables = required_variables(defaults.openssl_cafile, defaults.openssl_capath, zoneinfo.TZPATH)
+    variables = required_environment_variables(defaults.openssl_cafile, defaults.openssl_capath, zoneinfo.TZPATH)
     results = [name for name, value in variables.items() if not value]
-    if write_defaults(Path(sysconfig.get_path("purelib"), PTH_FILE), variables, "--check" in sys.argv):
+    if write_environment_pth_file(Path(sysconfig.get_path("purelib"), PTH_FILE), variables, "--check" in sys.argv):
         results.append("changed")
     sys.stdout.writelines(f"{MARK}{result}\n" for result in results)
 

@@ -14,7 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.softwa
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms import Package
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import ROOT, Survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import parse_version
 
 #: The oldest Python that runs this collection's modules.
 MIN_MODULE_PYTHON = (3, 11)
@@ -47,12 +47,12 @@ class Plan:
     pinned_version: str = ""
 
     @property
-    def expected(self) -> str:
+    def expected_path(self) -> str:
         """The runtime's path: the installed runtime, else the first package's, else the archive's. It is empty if there is none."""
         return self.found or (self.packages[0].path if self.packages else self.archive)
 
     @property
-    def source(self) -> str:
+    def source_description(self) -> str:
         """The installation source that is tried first, for use in messages."""
         if self.packages:
             return f"the package {self.packages[0].name}"
@@ -62,10 +62,10 @@ class Plan:
     @property
     def uses_pinned_build(self) -> bool:
         """Whether the host has no other source than the pinned build."""
-        return bool(self.pinned_version) and self.expected == self.archive
+        return bool(self.pinned_version) and self.expected_path == self.archive
 
 
-def request(get: Callable[[str], Any], lines: Mapping[str, Mapping[str, Any]], root: str = ROOT) -> dict[str, Any]:
+def runtime_requirements(get: Callable[[str], Any], lines: Mapping[str, Mapping[str, Any]], root: str = ROOT) -> dict[str, Any]:
     """Return the Python and Java requirements from a host's variables. Archive URLs are omitted, because they may contain passwords."""
     versions = [str(version) for version in (get("spark_version"), *(get("spark_extra_versions") or ()))]
     minor_versions = [".".join(version.split(".")[:2]) for version in versions]
@@ -82,14 +82,14 @@ def request(get: Callable[[str], Any], lines: Mapping[str, Mapping[str, Any]], r
     }
 
 
-def with_version(wanted: Request, kind: str, version: str) -> Request:
+def restrict_to_version(wanted: Request, kind: str, version: str) -> Request:
     """Return requirements that accept only one version of "python" or "java". An empty version changes nothing."""
     return {**wanted, kind: [version]} if version else wanted
 
 
-def plan_for(kind: str, survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
+def plan_runtime(kind: str, survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
     """Return the plan for "python" or "java"."""
-    return python_plan(survey, wanted, interpreter) if kind == "python" else java_plan(survey, wanted)
+    return plan_python_runtime(survey, wanted, interpreter) if kind == "python" else plan_java_runtime(survey, wanted)
 
 
 def planned_version(kind: str, survey: Survey, plan: Plan) -> str:
@@ -99,7 +99,7 @@ def planned_version(kind: str, survey: Survey, plan: Plan) -> str:
     return str(survey["pythons"][plan.found][0] if kind == "python" else survey["javas"][plan.found])
 
 
-def python_plan(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
+def plan_python_runtime(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
     """Return the plan for Python. ``interpreter`` is the user's ansible_python_interpreter, which is the last candidate."""
     pythons = survey["pythons"]
     # Ignore the user's interpreter if it is in a home directory, because the systemd units cannot read home directories. Also ignore it
@@ -112,20 +112,20 @@ def python_plan(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
         usable = [path for path in usable if pythons[path][0] == pythons[current][0]]
     packages = [
         package
-        for package in surveys.platform(survey).pythons
+        for package in surveys.host_platform(survey).pythons
         if (package.version or pythons.get(package.path, [""])[0]) in ("", *wanted["python"])
     ]
-    plan = _plan("python", "/bin/python3", survey, wanted, usable, [*surveys.system_pythons(), *own], packages)
+    plan = _select_runtime_source("python", "/bin/python3", survey, wanted, usable, [*surveys.system_python_paths(), *own], packages)
     # A controller with a bundle downloads nothing.
-    return plan if plan.archive or wanted["bundle"] else _with_pinned_build(plan, survey, wanted, usable)
+    return plan if plan.archive or wanted["bundle"] else _add_pinned_build_fallback(plan, survey, wanted, usable)
 
 
-def _with_pinned_build(plan: Plan, survey: Survey, wanted: Request, usable: Sequence[str]) -> Plan:
+def _add_pinned_build_fallback(plan: Plan, survey: Survey, wanted: Request, usable: Sequence[str]) -> Plan:
     """Return a plan for Python with the pinned build as its last source, if there is a build for the host's architecture."""
     version = python_builds.select_version(wanted["python"], survey["machine"])
     if not version:
         return plan
-    directory = _archive_directory(_PINNED_NAME, wanted, python_builds.checksum(version, survey["machine"]))
+    directory = _archive_directory(_PINNED_NAME, wanted, python_builds.archive_checksum(version, survey["machine"]))
     python = f"{directory}/bin/python3"
     found = plan.found or (python if python in usable else "")
     return Plan(found, plan.packages, python, directory, version)
@@ -137,7 +137,7 @@ def _archive_directory(name: str, wanted: Request, checksum: str) -> str:
     return f"{wanted['root']}/{name}-{digest[:12]}" if digest else ""
 
 
-def any_python(survey: Survey, interpreter: str = "") -> str:
+def find_module_interpreter(survey: Survey, interpreter: str = "") -> str:
     """Return an interpreter that can run the modules, or an empty string."""
     pythons = survey["pythons"]
     return next((path for path in (interpreter, *pythons) if version_tuple(pythons.get(path, [""])[0]) >= MIN_MODULE_PYTHON), "")
@@ -145,19 +145,19 @@ def any_python(survey: Survey, interpreter: str = "") -> str:
 
 def version_tuple(version: str) -> tuple[int, ...]:
     """Return the first two numbers of a version, for comparisons."""
-    return numbers_of(version)[:2]
+    return parse_version(version)[:2]
 
 
-def java_plan(survey: Survey, wanted: Request) -> Plan:
+def plan_java_runtime(survey: Survey, wanted: Request) -> Plan:
     """Return the plan for Java."""
     usable = [home for home, major in survey["javas"].items() if major in wanted["java"] and not home.startswith(("/home/", "/root/"))]
-    packages = [package for package in surveys.platform(survey).javas if package.version in wanted["java"]]
+    packages = [package for package in surveys.host_platform(survey).javas if package.version in wanted["java"]]
     # A JRE often has several paths. Prefer the shortest, which is usually a symlink that remains valid after package updates.
     others = sorted((home for home in usable if not home.startswith(f"{wanted['root']}/")), key=lambda home: (len(home), home))
-    return _plan("java", "", survey, wanted, usable, [*(package.path for package in packages), *others], packages)
+    return _select_runtime_source("java", "", survey, wanted, usable, [*(package.path for package in packages), *others], packages)
 
 
-def _plan(
+def _select_runtime_source(
     kind: str, suffix: str, survey: Survey, wanted: Request, usable: Sequence[str], candidates: Sequence[str], packages: Sequence[Package]
 ) -> Plan:
     """Return how to provide Python or Java.
@@ -178,37 +178,43 @@ def _plan(
     return Plan(next((path for path in order if path in usable), ""), tuple(packages), archive, directory)
 
 
-def python_problem(survey: Survey, wanted: Request) -> tuple[str, str]:
+def describe_missing_python(survey: Survey, wanted: Request) -> tuple[str, str]:
     """Return the problem and the fix for a host that has no source of Python."""
     present = [f"{path} is {' '.join(filter(None, found))}" for path, found in survey["pythons"].items()]
-    versions = either(wanted["python"])
-    problem = f"The host needs Python {versions}, but {', '.join(present) or 'it has no Python 3'}, and {_no_package(survey)}."
+    versions = format_alternatives(wanted["python"])
+    problem = (
+        f"The host needs Python {versions}, but {', '.join(present) or 'it has no Python 3'}, and {_describe_missing_package(survey)}."
+    )
     fix = f"set python_archive and python_archive_checksum, install Python {versions} in /usr/bin or /usr/local/bin, "
     fix += "or change python_version."
     version = python_builds.select_version(wanted["python"], survey["machine"])
     if version:
-        url = python_builds.urls(version, survey["machine"])[0]
-        fix += f" A suitable archive is {url} with the checksum {python_builds.checksum(version, survey['machine'])}."
+        url = python_builds.archive_urls(version, survey["machine"])[0]
+        fix += f" A suitable archive is {url} with the checksum {python_builds.archive_checksum(version, survey['machine'])}."
     return problem, fix
 
 
-def java_problem(survey: Survey, wanted: Request) -> tuple[str, str]:
+def describe_missing_java(survey: Survey, wanted: Request) -> tuple[str, str]:
     """Return the problem and the fix for a host that has no source of Java."""
-    offered = sorted(package.version for package in surveys.platform(survey).javas)
-    packages = f"{surveys.platform(survey).name} packages only Java {either(offered)}" if offered else _no_package(survey)
-    versions = either(wanted["java"])
+    offered = sorted(package.version for package in surveys.host_platform(survey).javas)
+    packages = (
+        f"{surveys.host_platform(survey).name} packages only Java {format_alternatives(offered)}"
+        if offered
+        else _describe_missing_package(survey)
+    )
+    versions = format_alternatives(wanted["java"])
     return (
         f"The host needs Java {versions} for Spark {' and '.join(wanted['spark'])}, but no such JRE is installed, and {packages}.",
         f"set java_archive and java_archive_checksum, set java_home to a JRE {versions}, or change java_version or spark_version.",
     )
 
 
-def _no_package(survey: Survey) -> str:
-    platform = surveys.platform(survey)
+def _describe_missing_package(survey: Survey) -> str:
+    platform = surveys.host_platform(survey)
     return f"{platform.name} has no suitable package" if platform.manager else "it has none of apt-get, dnf and zypper"
 
 
-def either(versions: Sequence[object]) -> str:
+def format_alternatives(versions: Sequence[object]) -> str:
     """Return a list of alternatives, such as "17, 21 or 25"."""
     names = [str(version) for version in versions]
     return " or ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))
@@ -262,21 +268,21 @@ def unpack_command(archive: str, sha256: str, dest: str, program: str) -> str:
     return shlex.join(["sh", "-c", _SYNC_TREE + _UNPACK, "sh", archive, sha256, dest, program])
 
 
-def sync_command(directory: str) -> str:
+def flush_to_disk_command(directory: str) -> str:
     """Return the command that flushes a directory and everything below it to disk."""
     return shlex.join(["sh", "-c", _SYNC_TREE + 'sync_tree "$1"', "sh", directory])
 
 
-def discard_command(path: str) -> str:
+def atomic_remove_command(path: str) -> str:
     """Return the command that renames a path and then removes it, so that an interruption leaves no partial runtime under its name."""
     return shlex.join(["sh", "-c", _DISCARD, "sh", path])
 
 
-def link_command(target: str, link: str) -> str:
+def replace_symlink_command(target: str, link: str) -> str:
     """Return the command that replaces a link atomically."""
     return shlex.join(["sh", "-c", _LINK, "sh", target, link])
 
 
-def remove_command(root: str, *, check_mode: bool) -> str:
+def remove_runtimes_command(root: str, *, check_mode: bool) -> str:
     """Return the command that lists and removes the links and the unpacked archives."""
     return shlex.join(["sh", "-c", _REMOVE, "sh", root, "" if check_mode else "remove"])

@@ -55,24 +55,24 @@ value=$(command -v java) && value=$(readlink -f "$value") && check_java "${value
 _JAVA_HOMES = "/usr/lib/jvm/*[0-9]* /usr/lib64/jvm/*[0-9]* /usr/java/*[0-9]*"
 
 
-def system_pythons() -> list[str]:
+def system_python_paths() -> list[str]:
     """Return the paths at which a Python is searched for, in the order of preference."""
     names = ["python3", *(f"python{version}" for version in sorted(PYTHONS, key=lambda version: version != "3.12"))]
     return [f"{directory}/{name}" for directory in ("/usr/bin", "/usr/local/bin") for name in names]
 
 
-def command(pythons: Sequence[str] = (), labelled: Sequence[str] = (), root: str = ROOT) -> str:
+def build_survey_script(pythons: Sequence[str] = (), labelled: Sequence[str] = (), root: str = ROOT) -> str:
     """Return the script. It also checks the interpreters ``pythons``, and the SELinux labels of the paths ``labelled``."""
     programs = [*platforms.MANAGERS, *(program for program, _ in platforms.PROGRAMS.values())]
     variables = {"root": root, "programs": " ".join(programs), "check": _PYTHON_CHECK, "java_homes": _JAVA_HOMES}
     lines = [f"{name}={shlex.quote(value)}" for name, value in variables.items()]
-    lines += [_SCRIPT, *(shlex.join(["check_python", path]) for path in dict.fromkeys([*system_pythons(), *pythons]) if path)]
+    lines += [_SCRIPT, *(shlex.join(["check_python", path]) for path in dict.fromkeys([*system_python_paths(), *pythons]) if path)]
     for path in map(shlex.quote, labelled):
         lines.append(f'[ -e /sys/fs/selinux/enforce ] && say labels "$(matchpathcon -n {path} | cut -d: -f3)" {path}')
     return "\n".join([*lines, "say complete 1"])
 
 
-def parse(output: str) -> dict[str, Any] | None:
+def parse_survey(output: str) -> dict[str, Any] | None:
     """Return the survey in the script's output, or None if the script did not finish.
 
     ``pythons`` maps each interpreter to its minor version and its defect, which is empty if the interpreter is usable.
@@ -100,13 +100,13 @@ def parse(output: str) -> dict[str, Any] | None:
     return None
 
 
-#: Prints the host's names and IPv4 addresses for `address_facts`.
+#: Prints the host's names and IPv4 addresses for `parse_address_facts`.
 ADDRESS_COMMAND = (
     'PATH=$PATH:/usr/sbin:/sbin; echo "spark-ha-names $(uname -n) $(hostname -f 2>/dev/null)"; ip -4 -o address; ip -4 route show default'
 )
 
 
-def address_facts(output: str) -> dict[str, Any]:
+def parse_address_facts(output: str) -> dict[str, Any]:
     """Parse the output of `ADDRESS_COMMAND` into host name and IPv4 facts, with the same keys as Ansible's setup module."""
     facts: dict[str, Any] = {}
     if names := re.search(r"^spark-ha-names (\S+) ?(\S*)", output, re.MULTILINE):
@@ -121,11 +121,11 @@ def address_facts(output: str) -> dict[str, Any]:
     return {f"ansible_{name}": value for name, value in facts.items()}
 
 
-def platform(survey: Survey) -> platforms.Platform:
+def host_platform(survey: Survey) -> platforms.Platform:
     """Return the platform of a surveyed host."""
-    return platforms.platform_of(survey["distribution"], survey["version"], survey["machine"], survey["programs"])
+    return platforms.select_platform(survey["distribution"], survey["version"], survey["machine"], survey["programs"])
 
 
-def missing_programs(survey: Survey, packages: Sequence[str]) -> list[str]:
+def packages_for_missing_programs(survey: Survey, packages: Sequence[str]) -> list[str]:
     """Return the packages of `platforms.PROGRAMS` whose program the host lacks."""
     return [name for name in packages if name in platforms.PROGRAMS and platforms.PROGRAMS[name][0] not in survey["programs"]]

@@ -13,11 +13,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "lustre", "gpfs", "beegfs")
 
 
-def probe(wanted: dict[str, WantedAccount], mount_table: Path = Path("/proc/mounts")) -> AccountFacts:
+def probe_accounts(wanted: dict[str, WantedAccount], mount_table: Path = Path("/proc/mounts")) -> AccountFacts:
     """Return the facts about the wanted accounts."""
     facts = AccountFacts(ids={}, holders={}, network_mounts=_writable_network_mounts(mount_table))
     for variable, account in wanted.items():
-        for name, number in security_probe.accounts(account["name"], account["id"])[account["kind"]].items():
+        for name, number in security_probe.find_accounts_by_name_or_id(account["name"], account["id"])[account["kind"]].items():
             if name == account["name"]:
                 facts["ids"][variable] = number
             elif account["id"]:
@@ -27,7 +27,7 @@ def probe(wanted: dict[str, WantedAccount], mount_table: Path = Path("/proc/moun
 
 def _writable_network_mounts(mount_table: Path) -> list[str]:
     mounts = []
-    for line in procfs.read(mount_table, -1).splitlines():
+    for line in procfs.read_proc_file(mount_table, -1).splitlines():
         _source, path, kind, options = line.decode(errors="replace").split(" ")[:4]
         if kind in NETWORK_FILE_SYSTEMS and "rw" in options.split(","):
             mounts.append(path)

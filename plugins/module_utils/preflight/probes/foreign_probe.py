@@ -7,12 +7,12 @@ from typing import cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import UNITS, Survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import replaceable
+from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import replaceable_conflicts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import ForeignConflict, ForeignFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ForeignRequest
 
 
-def probe(request: ForeignRequest, host: Host | None = None) -> ForeignFacts:
+def probe_foreign_software(request: ForeignRequest, host: Host | None = None) -> ForeignFacts:
     """Return the conflicts, this project's units and accounts, and whether the role takeover must run (``pending``)."""
     if "spark" not in request and "zookeeper" not in request:
         return {}
@@ -21,6 +21,6 @@ def probe(request: ForeignRequest, host: Host | None = None) -> ForeignFacts:
         # Return only the first path of each conflict. A data directory may have thousands of entries, which the controller does not need.
         "conflicts": [cast(ForeignConflict, asdict(replace(item, paths=item.paths[:1]))) for item in survey.conflicts],
         "units": [unit for unit in UNITS if survey.owns_unit(unit)],
-        "accounts": survey.accounts(),
-        "pending": survey.claimed != survey.stored or bool(request["replace"] and replaceable(survey)),
+        "accounts": survey.project_accounts(),
+        "pending": survey.claimed != survey.stored or bool(request["replace"] and replaceable_conflicts(survey)),
     }

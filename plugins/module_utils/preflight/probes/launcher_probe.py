@@ -15,22 +15,22 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.service_defini
 NEEDED_CONTROLLERS = ("memory", "cpu")
 
 
-def probe(request: LauncherRequest, root: Path = Path("/")) -> LauncherFacts:
-    """Return the facts that `launcher.evaluate` needs."""
+def probe_launcher_prerequisites(request: LauncherRequest, root: Path = Path("/")) -> LauncherFacts:
+    """Return the facts that `launcher.check_host_prerequisites` needs."""
     installed = any((root / "etc/systemd/system" / unit).exists() for unit in LAUNCHER_UNITS)
     facts = LauncherFacts(installed=installed, untrusted={})
     if not request:
         return facts
     if request["limits"]:
-        facts["controllers"] = controllers(root)
+        facts["controllers"] = available_cgroup_controllers(root)
     for variable, code in request["code"].items():
-        path = _untrusted(Path(code))
+        path = _find_non_root_writable_path(Path(code))
         if path:
             facts["untrusted"][variable] = path
     return facts
 
 
-def controllers(root: Path) -> list[str]:
+def available_cgroup_controllers(root: Path) -> list[str]:
     """Return the cgroup controllers that systemd can delegate."""
     cgroups = root / "sys/fs/cgroup"
     if (cgroups / "cgroup.controllers").exists():
@@ -39,7 +39,7 @@ def controllers(root: Path) -> list[str]:
     return [name for name in NEEDED_CONTROLLERS if os.access(f"{cgroups}/{name}{own}", os.W_OK)]
 
 
-def _untrusted(path: Path) -> str:
+def _find_non_root_writable_path(path: Path) -> str:
     """Return a component of a path, or of its symlinks' target, that an account other than root can change, or ""."""
     for each in (path, *path.parents, path.resolve(), *path.resolve().parents):
         if each.exists():

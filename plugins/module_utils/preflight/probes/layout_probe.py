@@ -13,7 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts
 
 
-def probe(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
+def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
     """Return the input of layout.py.
 
     Only a master reports the other hosts, so the results of all hosts grow linearly with the cluster.
@@ -21,34 +21,34 @@ def probe(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
     if not request:
         return {}
 
-    def read(path: str) -> str:
-        return str(untrusted_files.text_or_empty(root / path.lstrip("/")))
+    def read_host_file(path: str) -> str:
+        return str(untrusted_files.read_text_or_empty(root / path.lstrip("/")))
 
-    def names(path: str, pattern: str) -> str:
-        found = re.search(pattern, read(path))
+    def read_host_names(path: str, pattern: str) -> str:
+        found = re.search(pattern, read_host_file(path))
         return " ".join(re.findall(r"([\w.-]+):\d+", found[1])) if found else ""
 
     # /etc/hosts may be a symlink.
-    conf, addresses = request["conf_dir"], etc_hosts.managed_addresses(untrusted_files.text_or_empty((root / "etc/hosts").resolve()))
+    conf, addresses = request["conf_dir"], etc_hosts.managed_addresses(untrusted_files.read_text_or_empty((root / "etc/hosts").resolve()))
     own = addresses.get(request["host"].lower(), "")
     result: LayoutFacts = {
         "address": own,
         "bindable": [name for name, address in addresses.items() if address == own and network_probe.can_bind(name)],
         "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
-        "network_test": read(network_probe.RECORD).strip(),
-        "defaults_record": read(f"{conf}/{DEFAULTS_RECORD}"),
-        "has_adaptive_defaults": "SPARKD_DEFAULTS" in read(f"{conf}/spark-defaults.conf"),
+        "network_test": read_host_file(network_probe.RECORD).strip(),
+        "defaults_record": read_host_file(f"{conf}/{DEFAULTS_RECORD}"),
+        "has_adaptive_defaults": "SPARKD_DEFAULTS" in read_host_file(f"{conf}/spark-defaults.conf"),
     }
     if request["master"]:
         result["addresses"] = " ".join(f"{name}={address}" for name, address in addresses.items())
-        result["capacities"] = read(f"{conf}/{CAPACITY_RECORD}")
+        result["capacities"] = read_host_file(f"{conf}/{CAPACITY_RECORD}")
         result["order"] = {
             "all": " ".join(addresses),
-            "spark_masters": names("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")
-            or names(f"{conf}/latchkeeper.json", r'"masters": \[([^]]*)')
-            or names(f"{conf}/spark-defaults.conf", r"(?m)^spark\.master (\S+)"),
-            "zookeeper": names(f"{conf}/spark-env.sh", r"spark\.deploy\.zookeeper\.url=(\S+)"),
-            "spark_history": names("/etc/systemd/system/spark-master.service", r"historyServerUrl=(\S+)"),
-            "spark_workers": " ".join(re.findall(r"(?m)^[\w.-]+$", read(f"{conf}/workers"))),
+            "spark_masters": read_host_names("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")
+            or read_host_names(f"{conf}/latchkeeper.json", r'"masters": \[([^]]*)')
+            or read_host_names(f"{conf}/spark-defaults.conf", r"(?m)^spark\.master (\S+)"),
+            "zookeeper": read_host_names(f"{conf}/spark-env.sh", r"spark\.deploy\.zookeeper\.url=(\S+)"),
+            "spark_history": read_host_names("/etc/systemd/system/spark-master.service", r"historyServerUrl=(\S+)"),
+            "spark_workers": " ".join(re.findall(r"(?m)^[\w.-]+$", read_host_file(f"{conf}/workers"))),
         }
     return result

@@ -27,9 +27,9 @@ def can_bind(name: str) -> bool:
     return bool(addresses) and not tcp_probe.is_loopback(addresses[0]) and tcp_probe.can_bind_address(addresses[0])
 
 
-def listen(address: str, ports: Sequence[int], lifetime_s: float, control: str = CONTROL) -> None:
-    """Start a background process that listens on the free ports until `stop` is called or its lifetime ends. Raises OSError."""
-    stop(control)
+def start_test_listeners(address: str, ports: Sequence[int], lifetime_s: float, control: str = CONTROL) -> None:
+    """Start a background process that listens on the free ports until `stop_test_listeners` is called or its lifetime ends. Raises OSError."""
+    stop_test_listeners(control)
     Path(control).unlink(missing_ok=True)
     with contextlib.ExitStack() as stack:
         stopper = stack.enter_context(socket.socket(socket.AF_UNIX))
@@ -39,7 +39,7 @@ def listen(address: str, ports: Sequence[int], lifetime_s: float, control: str =
         servers = []
         for port in ports:
             with contextlib.suppress(OSError):  # The process that uses the port accepts the probes instead.
-                servers.append(stack.enter_context(_server(address, port)))
+                servers.append(stack.enter_context(_create_listening_socket(address, port)))
         if child := os.fork():
             os.waitpid(child, 0)
             return
@@ -49,12 +49,12 @@ def listen(address: str, ports: Sequence[int], lifetime_s: float, control: str =
             for descriptor in range(3):
                 os.dup2(os.open(os.devnull, os.O_RDWR), descriptor)
             if not os.fork():
-                _serve(servers, stopper, time.monotonic() + lifetime_s)
+                _accept_until_stopped(servers, stopper, time.monotonic() + lifetime_s)
         finally:
             os._exit(0)
 
 
-def _server(address: str, port: int) -> socket.socket:
+def _create_listening_socket(address: str, port: int) -> socket.socket:
     try:
         return socket.create_server((address, port), backlog=1024)
     except OSError as error:
@@ -63,7 +63,7 @@ def _server(address: str, port: int) -> socket.socket:
         return socket.create_server(("", port), backlog=1024)  # The peers reach this host through NAT.
 
 
-def _serve(servers: Sequence[socket.socket], stopper: socket.socket, deadline: float) -> None:
+def _accept_until_stopped(servers: Sequence[socket.socket], stopper: socket.socket, deadline: float) -> None:
     ready: list[socket.socket] = []
     while stopper not in ready and (left := deadline - time.monotonic()) > 0:
         for server in ready:
@@ -78,7 +78,7 @@ def _serve(servers: Sequence[socket.socket], stopper: socket.socket, deadline: f
         stopper.accept()[0].close()
 
 
-def stop(control: str = CONTROL) -> bool:
+def stop_test_listeners(control: str = CONTROL) -> bool:
     """Stop the listeners and wait until their ports are free. Return whether they were still running."""
     try:
         with socket.socket(socket.AF_UNIX) as connection:
@@ -89,28 +89,28 @@ def stop(control: str = CONTROL) -> bool:
         return False
 
 
-def connect(endpoints: Sequence[str]) -> dict[str, str]:
+def probe_tcp_endpoints(endpoints: Sequence[str]) -> dict[str, str]:
     """Open a TCP connection to each ``address:port``, and return the errors."""
 
-    def attempt(endpoint: str) -> str:
+    def probe_endpoint(endpoint: str) -> str:
         address, _, port = endpoint.rpartition(":")
-        return tcp_probe.connect(address, int(port), TIMEOUT_S)
+        return tcp_probe.probe_port(address, int(port), TIMEOUT_S)
 
     with ThreadPoolExecutor(max_workers=128) as pool:
-        return {endpoint: error for endpoint, error in zip(endpoints, pool.map(attempt, endpoints), strict=True) if error}
+        return {endpoint: error for endpoint, error in zip(endpoints, pool.map(probe_endpoint, endpoints), strict=True) if error}
 
 
-def firewall(address: str) -> str:
+def detect_firewall(address: str) -> str:
     """Return "ufw", "firewalld ZONE" or "". ZONE is the zone of the address's interface, and is omitted if the interface has none."""
 
-    def output(*command: str) -> str:
+    def command_output(*command: str) -> str:
         environment = {"LC_ALL": "C", "PATH": f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"}
         try:
             return subprocess.run(command, capture_output=True, text=True, timeout=30, check=True, env=environment).stdout.strip()
         except (OSError, subprocess.SubprocessError):
             return ""
 
-    if output("firewall-cmd", "--state"):
-        interfaces = output("ip", "-o", "address", "show", "to", address).split()[1:2]
-        return " ".join(["firewalld", *(output("firewall-cmd", f"--get-zone-of-interface={name}") for name in interfaces)]).strip()
-    return "ufw" if output("ufw", "status").startswith("Status: active") else ""
+    if command_output("firewall-cmd", "--state"):
+        interfaces = command_output("ip", "-o", "address", "show", "to", address).split()[1:2]
+        return " ".join(["firewalld", *(command_output("firewall-cmd", f"--get-zone-of-interface={name}") for name in interfaces)]).strip()
+    return "ufw" if command_output("ufw", "status").startswith("Status: active") else ""

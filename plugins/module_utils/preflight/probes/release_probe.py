@@ -7,12 +7,12 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import sparkd_release
+from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import parse_sparkd_release
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import MARKER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty
 
 
-def running_release(unit: str, command_line: Sequence[bytes], run_dir: Path = Path("/run")) -> str:
+def running_sparkd_release(unit: str, command_line: Sequence[bytes], run_dir: Path = Path("/run")) -> str:
     """Return the release with which a unit's sparkd was started, or "" if the process is not a sparkd that site.yml has installed.
 
     The command line names only the link to the active installation, which an interrupted upgrade may already have changed. The unit's
@@ -22,8 +22,8 @@ def running_release(unit: str, command_line: Sequence[bytes], run_dir: Path = Pa
     if not programs:
         return ""
     active = Path(os.path.realpath(programs[0])).parent.parent
-    checksums = text_or_empty(run_dir / unit.removesuffix(".service") / "started-with")
+    checksums = read_text_or_empty(run_dir / unit.removesuffix(".service") / "started-with")
     for marker in active.parent.glob(f"sparkd-*/{MARKER}"):
-        if hashlib.sha256(text_or_empty(marker).encode()).hexdigest() in checksums:
-            return sparkd_release(marker.parent.name)
-    return sparkd_release(active.name)
+        if hashlib.sha256(read_text_or_empty(marker).encode()).hexdigest() in checksums:
+            return parse_sparkd_release(marker.parent.name)
+    return parse_sparkd_release(active.name)

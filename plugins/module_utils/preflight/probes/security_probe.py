@@ -29,12 +29,12 @@ CA_FILES = (WEB_CA, "/etc/spark-ha/access/zookeeper-ca.pem")
 SECRET_FILES = ("cluster.secret", "rest.key", "zookeeper.secret", "spark.secret", "admin.password")
 
 
-def fingerprint(secret: str) -> str:
+def secret_fingerprint(secret: str) -> str:
     """Return a digest with which two secrets can be compared, or an empty string if there is no secret."""
     return hashlib.sha256(f"spark-ha switch {secret}".encode()).hexdigest() if secret else ""
 
 
-def probe(request: SecurityRequest, root: Path = Path("/")) -> SecurityFacts:
+def probe_security_settings(request: SecurityRequest, root: Path = Path("/")) -> SecurityFacts:
     """Return the deployed settings. ``request`` names the files ``defaults_file``, ``zoo_cfg`` and ``place_files``.
 
     ``zookeeper_tls`` is None on a host without a ZooKeeper server. ``secret``, ``cipher`` and ``store`` are empty if they are unknown.
@@ -42,35 +42,35 @@ def probe(request: SecurityRequest, root: Path = Path("/")) -> SecurityFacts:
     if not request:
         return {}
 
-    def read(path: str) -> str:
-        return str(untrusted_files.text_or_empty(root / path.lstrip("/")))
+    def read_host_file(path: str) -> str:
+        return str(untrusted_files.read_text_or_empty(root / path.lstrip("/")))
 
-    def exists(path: str) -> bool:
+    def host_file_exists(path: str) -> bool:
         return (root / path.lstrip("/")).exists()
 
-    defaults, zoo_cfg = read(request["defaults_file"]), read(request["zoo_cfg"])
+    defaults, zoo_cfg = read_host_file(request["defaults_file"]), read_host_file(request["zoo_cfg"])
     conf_dir = Path(request["defaults_file"]).parent
-    services = [name for name in ("master", "worker") if exists(f"{UNIT_DIRECTORY}/spark-{name}.service")]
+    services = [name for name in ("master", "worker") if host_file_exists(f"{UNIT_DIRECTORY}/spark-{name}.service")]
     master_files = [*CA_FILES, *(f"{request['secrets_dir']}/{name}" for name in SECRET_FILES)]
     return {
         "services": services,
-        "secure": exists(WEB_CA),
-        "users": "spark.sparkd.separateUsers=true" in read(f"{conf_dir}/spark-env.sh"),
+        "secure": host_file_exists(WEB_CA),
+        "users": "spark.sparkd.separateUsers=true" in read_host_file(f"{conf_dir}/spark-env.sh"),
         "certificates": cast(list[InstalledCertificate], read_certificate_expiries(root)),
-        "user_files": exists(f"{conf_dir}/users"),
-        "unfinished": exists(MARKER),
-        "separating": "separate users" in read(MARKER),
-        "secret": fingerprint(_property(defaults, "spark.authenticate.secret")),
-        "cipher": _property(defaults, "spark.network.crypto.cipher"),
+        "user_files": host_file_exists(f"{conf_dir}/users"),
+        "unfinished": host_file_exists(MARKER),
+        "separating": "separate users" in read_host_file(MARKER),
+        "secret": secret_fingerprint(_parse_spark_property(defaults, "spark.authenticate.secret")),
+        "cipher": _parse_spark_property(defaults, "spark.network.crypto.cipher"),
         "zookeeper_tls": ZOOKEEPER_TLS in zoo_cfg if zoo_cfg else None,
-        "accounts": accounts(request["account"]["name"], request["account"]["id"]) if request["account"] else {},
-        "store": next(filter(None, (_identity(read(path)) for path in request["place_files"])), ""),
-        "master_secrets": fingerprint("".join(map(read, master_files))) if "master" in services else "",
-        "secret_versions": fingerprint(read(f"{request['state_dir']}/{VERSIONS_FILE}")),
+        "accounts": find_accounts_by_name_or_id(request["account"]["name"], request["account"]["id"]) if request["account"] else {},
+        "store": next(filter(None, (_parse_state_store_location(read_host_file(path)) for path in request["place_files"])), ""),
+        "master_secrets": secret_fingerprint("".join(map(read_host_file, master_files))) if "master" in services else "",
+        "secret_versions": secret_fingerprint(read_host_file(f"{request['state_dir']}/{VERSIONS_FILE}")),
     }
 
 
-def accounts(name: str, number: int) -> dict[str, dict[str, int]]:
+def find_accounts_by_name_or_id(name: str, number: int) -> dict[str, dict[str, int]]:
     """Return the ids of the users and the groups that have this name or this id."""
     found: dict[str, dict[str, int]] = {"user": {}, "group": {}}
     lookups: list[tuple[str, Callable[[Any], Any], object]] = [
@@ -86,13 +86,13 @@ def accounts(name: str, number: int) -> dict[str, dict[str, int]]:
     return found
 
 
-def _property(text: str, name: str) -> str:
+def _parse_spark_property(text: str, name: str) -> str:
     """Return a value from a spark-defaults.conf that the role spark wrote, without removing escapes."""
     found = re.search(rf"(?m)^{re.escape(name)} (.*)$", text)
     return found[1] if found else ""
 
 
-def _identity(text: str) -> str:
+def _parse_state_store_location(text: str) -> str:
     """Return the state store location from the content of a place file."""
     try:
         return str(json.loads(text)["identity"])

@@ -23,10 +23,10 @@ def _check_main_unit_is_active(hosts: Sequence[Host], findings: Findings, servic
     """Record the hosts on which a service's main unit is not active."""
     what = "external shuffle service" if service.name == "shuffle" else service.title
     for host in hosts:
-        unit = host.unit_states.get(service.unit)
+        unit = host.unit_states.get(service.main_unit)
         if unit and unit["active"] != "active":
-            message = f"the {what} on {host.name} is not running ({host.describe_unit(service.unit)})"
-            fix = suggest_fix_for_down_service(host, service.unit.removesuffix(".service"))
+            message = f"the {what} on {host.name} is not running ({host.describe_unit(service.main_unit)})"
+            fix = suggest_fix_for_down_service(host, service.main_unit.removesuffix(".service"))
             findings.add_problem(f"{service.name}_down", host.name, message, fix, faults.faults_explaining_service_outage(host, service))
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import has_missed, newest_change
+from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import has_missed_change, newest_change_record
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import MIXED_VERSION_EFFECTS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import restart_effect
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import describe_restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
 
@@ -49,9 +49,11 @@ def check_last_verification(view: ClusterView, findings: Findings) -> None:
 def check_deployment_records(view: ClusterView, findings: Findings) -> None:
     """Warn about the hosts that missed a change, and about the hosts whose deployment record is stale."""
     deployments = {name: probe["deployment"] for name, probe in view.probe_results.items() if "deployment" in probe}
-    newest = newest_change(deployments.values())
+    newest = newest_change_record(deployments.values())
     stale = [name for name, deployment in deployments.items() if deployment["stale"]]
-    missed = [name for name, deployment in deployments.items() if name not in stale and has_missed(name, deployment["record"], newest)]
+    missed = [
+        name for name, deployment in deployments.items() if name not in stale and has_missed_change(name, deployment["record"], newest)
+    ]
     if missed:
         findings.warnings.append(f"{', '.join(missed)} missed a change. Run ansible-playbook site.yml")
     if stale:
@@ -100,7 +102,7 @@ def check_replaced_java(view: ClusterView, findings: Findings) -> None:
     for unit, names in _group_hosts_by_unit(view.probe_results, "replaced_java").items():
         sentences = (
             f"{unit} on {abbreviate_list(names)} still runs a Java that has been replaced.",
-            restart_effect(unit),
+            describe_restart_effect(unit),
             "To restart the service, run ansible-playbook site.yml",
         )
         findings.warnings.append(" ".join(filter(None, sentences)))

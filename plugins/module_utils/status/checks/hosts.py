@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import build_network_facts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import host_key_removal_command
 
 #: The output of a module that ran without a Python, or with a Python that is too old.
 OLD_PYTHON = re.compile(r"interpreter .* was not found|requires Python|SyntaxError|ImportError|TypeError: (?:unsupported operand|'type')")
@@ -28,7 +28,7 @@ def check_hosts_reachable(view: ClusterView, findings: Findings) -> None:
     for host in view.evaluated_hosts:
         if host.probe is not None or view.is_in_maintenance(host):
             continue
-        forget_command = forget_host_key(host.error)
+        forget_command = host_key_removal_command(host.error)
         if host.error == NO_PYTHON:
             message = f"{host.name} is not deployed: {NO_PYTHON}"
             fix = "run ansible-playbook site.yml"
@@ -53,7 +53,7 @@ def check_network(view: ClusterView, findings: Findings) -> None:
 def check_disks(view: ClusterView, findings: Findings) -> None:
     """Warn about disks that are nearly full or not mounted."""
     for name, probe in view.probe_results.items():
-        findings.warnings += map(str, health.low_disks(name, probe.get("disks", ())))
+        findings.warnings += map(str, health.low_disk_problems(name, probe.get("disks", ())))
     disks = [f"{point} on {name}" for name, probe in view.probe_results.items() for point in probe.get("missing_disks", ())]
     if disks:
         findings.warnings.append(f"these disks are not mounted: {abbreviate_list(disks)}. Mount them, and run ansible-playbook site.yml")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import replace_keys_with_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import format_log_command
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import (
@@ -29,14 +29,14 @@ def check_restart_loops(view: ClusterView, findings: Findings) -> None:
     """Record the services that fail at every start, with their errors."""
     for service in catalogue.SERVICES.values():
         for host in view.hosts_in_group(service.group):
-            unit = host.unit_states.get(service.unit, {})
+            unit = host.unit_states.get(service.main_unit, {})
             if not unit.get("restarting") or _has_service_started(host, service):
                 continue
-            error = as_variables(unit.get("error", ""))
+            error = replace_keys_with_variables(unit.get("error", ""))
             message = f"the {service.title} on {host.name} keeps restarting ({unit['restarts']} restarts){': ' if error else ''}{error}"
-            log = f"check the log: {format_log_command(host, service.unit.removesuffix('.service'))}"
+            log = f"check the log: {format_log_command(host, service.main_unit.removesuffix('.service'))}"
             procedure = next((fix for pattern, fix in _PROCEDURES if re.search(pattern, error)), "fix the cause, and the service starts")
-            fault = causes.restart_loop_fault(host.name, service.unit)
+            fault = causes.restart_loop_fault(host.name, service.main_unit)
             problem = Problem(f"{service.name}_down", host.name, message, f"{procedure}; {log}", faults=frozenset([fault]))
             findings.problems.append(problem.as_symptom_of([causes.wrong_own_name_fault(host.name)]))
 

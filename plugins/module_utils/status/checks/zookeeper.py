@@ -28,7 +28,7 @@ def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
         response = host.probe_section("zookeeper")
         if host.probe is not None and not response.get("serving"):
             unit = host.describe_unit("zookeeper.service")
-            problem = health.zookeeper_down(
+            problem = health.zookeeper_down_problem(
                 host.name, f"({unit}): {_extract_error_reason(response)}", suggest_fix_for_down_service(host, "zookeeper")
             )
             # Another server's failure does not explain a server that refuses connections.

@@ -145,9 +145,9 @@ def test_shell_whose_application_is_removed_later_fails() -> None:
 def test_master_restart_during_cleanup_does_not_lose_a_session() -> None:
     """After the cleanup of no_recovery, the restarted master lists no applications."""
     drill = no_recovery(newcomer=[begin("begin", 30.0)], new_submission=None)
-    back = drill.facts().over
+    back = drill.facts().activity_end_time
     drill.observe(a=lambda at: leads() if at < KILL else GONE if at < back else leads(apps=[]), b=lambda _at: GONE)
-    assert drill.facts().alive(since=back), "it is seen to be back"
+    assert drill.facts().select_leader_samples(since=back), "it is seen to be back"
     assert ok(drill, "shell_sessions")
 
 
@@ -265,7 +265,7 @@ def test_samples_with_active_drivers_are_not_compared() -> None:
 def test_usage_by_other_workloads_is_allowed_outside_the_lab() -> None:
     held: Responder = lambda at: STANDBY if at < LEADS else leads(cores_used=4, apps=["app-1", "app-2", "app-9"])  # noqa: E731
     used = Drill().observe(b=held)
-    assert not used.evaluate().passed, "in the lab nobody else is at work"
+    assert not used.evaluate().all_checks_passed, "in the lab nobody else is at work"
     used.plan["lab"] = False
     found = used.check("cores_same")
     assert found.allowed and "other workloads were running: app-9" in found.why
@@ -329,7 +329,7 @@ def test_worker_recovery_ignores_master_faults() -> None:
     late = [step("fault", "down-master-a", "a", KILL), step("undo", "down-master-a", "a", 50.0)]
     drill.files["steps.jsonl"] += late
     assert value(drill, "workers_back") == pytest.approx(4.01, abs=0.001)
-    assert [cut.host for cut in drill.facts().cuts] == ["c"]
+    assert [cut.host for cut in drill.facts().worker_interruptions] == ["c"]
 
 
 def test_site_run_counts_as_an_interruption() -> None:
@@ -337,7 +337,7 @@ def test_site_run_counts_as_an_interruption() -> None:
     drill = Drill(group="recovery", expect={"ends": "other", "lost_on": ["b", "c"]})
     steps = [step("fault", "down-master-a", "a", KILL), step("site", "", "", 22.0, took=28.0, before=0.0)]
     drill.have(steps=[begin(), *steps, *healed("a", "b", "c")])
-    cuts = [(cut.host, cut.begin, cut.end) for cut in drill.facts().cuts]
+    cuts = [(cut.host, cut.begin, cut.end) for cut in drill.facts().worker_interruptions]
     assert cuts == [("b", 1022.0, 1050.0), ("c", 1022.0, 1050.0)]
 
 

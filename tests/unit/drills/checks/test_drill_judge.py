@@ -9,17 +9,17 @@ from typing import Any
 import pytest
 from drill_recordings import BOUNDS, GONE, KILL, SILENT, STANDBY, Drill, all_noted, begin, healed, leads, next_one, noted, ran, step
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, judge, judge_medians
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, evaluate_drill, evaluate_medians
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse_recording
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import (
     BoundsError,
     Timeout,
-    effective_bounds,
-    numbers,
-    overrides,
+    effective_thresholds,
+    parse_threshold_overrides,
+    parse_thresholds,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError as InModules
 
@@ -28,7 +28,7 @@ SETTINGS = {"session_s": 4.0, "worker_timeout_s": 15, "silence_timeout_s": 3}
 
 def of(kind: str, name: str, variables: Mapping[str, Any] | None = None) -> dict[str, float | None]:
     """Return a drill's effective thresholds."""
-    return effective_bounds(bounds(DRILLS[name], kind), SETTINGS, variables or {})
+    return effective_thresholds(drill_thresholds(DRILLS[name], kind), SETTINGS, variables or {})
 
 
 # --- every drill ---
@@ -40,8 +40,8 @@ def test_no_drill_passes_without_data(name: str, kind: str) -> None:
     """This also verifies that each drill defines all thresholds that its checks use."""
     drill = Drill(DRILLS[name].checks, drill=name, kind=kind)
     drill.files = {}
-    evaluated = judge(drill.plan, parse(drill.plan, {}), of(kind, name), DRILLS[name].allowed if kind == APACHE else {})
-    assert len(evaluated.checks) == len(DRILLS[name].checks) and not evaluated.passed
+    evaluated = evaluate_drill(drill.plan, parse_recording(drill.plan, {}), of(kind, name), DRILLS[name].allowed if kind == APACHE else {})
+    assert len(evaluated.checks) == len(DRILLS[name].checks) and not evaluated.all_checks_passed
     assert [check.name for check in evaluated.checks if check.ok or check.allowed or not check.why] == []
     json.dumps(evaluated.as_dict())
 
@@ -54,9 +54,9 @@ def test_catalogue_and_checks_use_the_same_names() -> None:
 def test_successful_drill_passes() -> None:
     checks = list(DRILLS["leader_kill"].checks)
     evaluated = Drill(checks).evaluate()
-    assert [check for check in evaluated.checks if not check.ok] == [] and evaluated.passed
+    assert [check for check in evaluated.checks if not check.ok] == [] and evaluated.all_checks_passed
     assert (evaluated.zero, evaluated.allowances) == (1020.0, ())
-    assert not Drill([]).evaluate().passed
+    assert not Drill([]).evaluate().all_checks_passed
 
 
 def test_shell_checks_are_skipped_without_shells() -> None:
@@ -138,7 +138,7 @@ def test_detects_a_failed_rollback() -> None:
 
 
 def test_thresholds_are_numbers_or_none() -> None:
-    assert numbers({"max_a": "3", "max_b": 2.5, "max_c": None, "max_d": "none", "max_e": 0}) == {
+    assert parse_thresholds({"max_a": "3", "max_b": 2.5, "max_c": None, "max_d": "none", "max_e": 0}) == {
         "max_a": 3.0,
         "max_b": 2.5,
         "max_c": None,
@@ -149,7 +149,7 @@ def test_thresholds_are_numbers_or_none() -> None:
         with pytest.raises(
             BoundsError, match=r"drill_max_failover_s is .* not a valid threshold; give seconds, for example -e drill_max_failover_s=5"
         ):
-            numbers({"max_failover_s": wrong})
+            parse_thresholds({"max_failover_s": wrong})
 
 
 def test_variable_overrides_a_threshold() -> None:
@@ -157,12 +157,12 @@ def test_variable_overrides_a_threshold() -> None:
     mine = of("sparkd", "leader_kill", {"drill_max_failover_s": "3", "drill_name": "x"})
     assert mine["max_failover_s"] == 3 and mine["max_standby_back_s"] == 15
     with pytest.raises(BoundsError, match="drill_max_failover_s is 'x'"):
-        overrides(BOUNDS, {"drill_max_failover_s": "x"})
+        parse_threshold_overrides(BOUNDS, {"drill_max_failover_s": "x"})
     with pytest.raises(
         BoundsError, match=r"drill_max_failovr_s is '3', but there is no such threshold; valid names: .*drill_max_failover_s"
     ):
-        overrides(BOUNDS, {"drill_max_failovr_s": "3"})
-    assert overrides(BOUNDS, {"drill_max_failover_s": 3}) == {"max_failover_s": 3.0}
+        parse_threshold_overrides(BOUNDS, {"drill_max_failovr_s": "3"})
+    assert parse_threshold_overrides(BOUNDS, {"drill_max_failover_s": 3}) == {"max_failover_s": 3.0}
 
 
 def test_measurement_without_a_threshold_is_reported() -> None:
@@ -171,7 +171,7 @@ def test_measurement_without_a_threshold_is_reported() -> None:
     check = drill.evaluate().checks[0]
     assert (check.ok, check.bound, check.value) == (True, None, pytest.approx(0.66, abs=0.001))
     # The measurement is still required.
-    assert not Drill(["failover"]).bound(max_failover_s=None).observe(b=lambda _at: STANDBY).evaluate().passed
+    assert not Drill(["failover"]).bound(max_failover_s=None).observe(b=lambda _at: STANDBY).evaluate().all_checks_passed
 
 
 @pytest.mark.parametrize(
@@ -210,7 +210,7 @@ def test_documented_thresholds(kind: str, drill: str, promised: dict[str, float 
 def test_power_cut_of_both_leaders_has_thresholds_from_the_timeouts(
     kind: str, settings: dict[str, float], expected: tuple[float | None, ...]
 ) -> None:
-    found = effective_bounds(bounds(DRILLS["leader_power_cut_both"], kind), SETTINGS | settings, {})
+    found = effective_thresholds(drill_thresholds(DRILLS["leader_power_cut_both"], kind), SETTINGS | settings, {})
     assert tuple(found[f"max_{name}_s"] for name in ("failover", "median_failover", "first_submission", "workers_back")) == expected
 
 
@@ -220,13 +220,13 @@ def test_zookeeper_server_loss_expects_no_leader_change() -> None:
 
 
 def test_every_drill_has_all_thresholds() -> None:
-    assert all(set(bounds(drill, kind)) == set(BOUNDS) for drill in DRILLS.values() for kind in KINDS)
+    assert all(set(drill_thresholds(drill, kind)) == set(BOUNDS) for drill in DRILLS.values() for kind in KINDS)
     assert (str(Timeout(2, sessions=1)), str(Timeout(45, worker_timeouts=3)), str(Timeout(0, sessions=1))) == (
         "session + 2",
         "3 * worker timeout + 45",
         "session",
     )
-    assert (str(Timeout(2, silence_timeouts=1)), Timeout(2, silence_timeouts=1).of(SETTINGS)) == ("silence timeout + 2", 5.0)
+    assert (str(Timeout(2, silence_timeouts=1)), Timeout(2, silence_timeouts=1).to_seconds(SETTINGS)) == ("silence timeout + 2", 5.0)
 
 
 # --- allowances ---
@@ -245,10 +245,10 @@ def test_allowances_refer_to_known_weaknesses() -> None:
 def test_known_weakness_is_reported_but_does_not_fail() -> None:
     drill = hung(leads())
     drill.plan["checks"] = ["one_leader", "failover"]
-    assert not drill.evaluate().passed
+    assert not drill.evaluate().all_checks_passed
     drill.allowances = {"two_leaders": "known", "queued_kept": "known"}
     evaluated = drill.evaluate()
-    assert evaluated.passed and [(check.name, check.ok, check.allowed) for check in evaluated.checks] == [
+    assert evaluated.all_checks_passed and [(check.name, check.ok, check.allowed) for check in evaluated.checks] == [
         ("two_leaders", False, True),
         ("max_failover_s", True, False),
     ]
@@ -271,18 +271,18 @@ def reported(*values: float | None, bound: float | None = 0.8) -> list[dict[str,
     [((0.5, 0.7, 1.9), 0.7, True), ((0.9, 0.7, 1.9), 0.9, False), ((0.5, 0.7, None), None, False), ((0.7, 0.9, 0.8, 0.8), 0.8, True)],
 )
 def test_the_median_of_several_runs(values: tuple[float | None, ...], median: float | None, good: bool) -> None:
-    (check,) = judge_medians(reported(*values))
+    (check,) = evaluate_medians(reported(*values))
     assert (check.name, check.value, check.bound, check.ok) == ("max_median_failover_s", median, 0.8, good)
     assert check.text == f"without a leader, median of {len(values)} runs" and check.ok == (check.why == "")
 
 
 def test_medians_need_enough_runs_and_a_threshold() -> None:
-    assert judge_medians(reported(1.9, 1.9)) == [] and judge_medians([]) == []
-    assert judge_medians(reported(1.9, 1.9, 1.9, bound=None)) == []
-    assert judge_medians(reported(1.9, 1.9, 1.9), {"max_median_other_s": 1}) == []
-    assert [check.ok for check in judge_medians(reported(1.9, 1.9, 1.9, bound=None), {"max_median_failover_s": "1"})] == [False]
+    assert evaluate_medians(reported(1.9, 1.9)) == [] and evaluate_medians([]) == []
+    assert evaluate_medians(reported(1.9, 1.9, 1.9, bound=None)) == []
+    assert evaluate_medians(reported(1.9, 1.9, 1.9), {"max_median_other_s": 1}) == []
+    assert [check.ok for check in evaluate_medians(reported(1.9, 1.9, 1.9, bound=None), {"max_median_failover_s": "1"})] == [False]
     with pytest.raises(InModules):
-        judge_medians(reported(1, 1, 1), {"max_median_failover_s": "x"})
+        evaluate_medians(reported(1, 1, 1), {"max_median_failover_s": "x"})
 
 
 # --- Timeline ---

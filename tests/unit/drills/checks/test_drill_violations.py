@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import times_without_leader
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import find_leaderless_periods
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Interruption,
     Submission,
@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records
     parse_runs,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import checks as v
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_load
+from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_test_application_log
 
 EXISTS = v.Capacity(workers=2, cores=8, memory_mb=4096)
 
@@ -28,8 +28,8 @@ LATE = {"status": None, "error": "TimeoutError: timed out"}
 def watched(source: Iterable[str], daemons: str = "sparkd") -> tuple[v.Watched, v.Violations]:
     found = v.Violations(daemons)
     seen = v.Watched(EXISTS, found)
-    seen.take(source)
-    seen.judge()
+    seen.read_observer_lines(source)
+    seen.check_simultaneous_leaders()
     return seen, found
 
 
@@ -48,7 +48,7 @@ def test_a_clean_change_of_leader_is_no_violation() -> None:
     assert pause == pytest.approx(TICK, abs=0.001)
     assert found.measured == {"samples": 1600, "reigns": 2, "changes_of_leader": 1, "epochs": 2}
     assert [one.status for one in seen.history.samples["a"]] == ["ALIVE", "ALIVE", None, None, "STANDBY", "STANDBY"]
-    [gap] = times_without_leader(seen.history, 1.0)
+    [gap] = find_leaderless_periods(seen.history, 1.0)
     assert (gap.last.begin, gap.first.end) == pytest.approx((19.95, 21.015), abs=0.06)
 
 
@@ -130,7 +130,7 @@ def test_only_the_last_line_may_be_truncated() -> None:
     with pytest.raises(HistoryError, match="line 42 of the observer's file"):
         watched([*whole, '{"kind": "mas', whole[-1]])
     with pytest.raises(HistoryError, match="of the driver state file is malformed"):
-        v.parse_states(['{"kind": "driver"}'], v.Violations("sparkd"))
+        v.parse_driver_states(['{"kind": "driver"}'], v.Violations("sparkd"))
     with pytest.raises(HistoryError, match="is malformed"):
         watched(['{"kind": "master", "name": "a"}'])
     with pytest.raises(HistoryError, match="not a JSON object"):
@@ -154,9 +154,9 @@ def evaluated(
 ) -> v.Violations:
     """Check the submissions. `listed` is the leader's final entry for driver d-1."""
     found = v.Violations(daemons)
-    reported = v.parse_states(output, found)
+    reported = v.parse_driver_states(output, found)
     last = parse_drivers(json.dumps([{"id": "d-1", **listed}])) if listed else None
-    v.check_work(made, parse_runs(ran, "k-"), reported, v.last_states(reported, last), cuts or [], WALL, found)
+    v.check_submissions(made, parse_runs(ran, "k-"), reported, v.last_driver_states(reported, last), cuts or [], WALL, found)
     return found
 
 
@@ -249,7 +249,7 @@ def test_jobs_must_succeed_and_continue_until_the_end() -> None:
 
     def at(source: list[str], until: float) -> dict[str, int]:
         found = v.Violations("sparkd")
-        v.check_jobs(parse_load(source), until, found)
+        v.check_jobs(parse_test_application_log(source), until, found)
         return counted(found)
 
     assert at([begun, job(1), job(2)], 60.0) == {}
@@ -260,5 +260,5 @@ def test_jobs_must_succeed_and_continue_until_the_end() -> None:
 def test_all_violations_are_counted_but_details_are_limited() -> None:
     found = evaluated([submitted(number) for number in range(250)], {}, [])
     assert (found.counts["work_lost"], len(found.violations)) == (250, v.KEPT)
-    assert json.loads(json.dumps(found.plain()))["counts"]["work_lost"] == 250
+    assert json.loads(json.dumps(found.as_dict()))["counts"]["work_lost"] == 250
     assert set(v.KNOWN_OF_APACHE) < set(v.RULES)

@@ -8,7 +8,12 @@ from pages import HOSTILE, Page
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.index_page import Entry, newest, page, rows
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.index_page import (
+    Entry,
+    build_table_rows,
+    newest_entries,
+    render_index_page,
+)
 
 
 def at(minute: int) -> str:
@@ -20,7 +25,7 @@ def entry(directory: str, *args: Any, **more: Any) -> Entry:
 
 
 def reported(*entries: Entry, **more: Any) -> Page:
-    read = Page(page(entries, **more))
+    read = Page(render_index_page(entries, **more))
     read.check()
     return read
 
@@ -37,7 +42,7 @@ def test_newest_report_per_drill_daemons_and_deployment_is_shown() -> None:
         entry("lab3", deployment="lab3", time=at(2)),
     )
     assert sorted(found.hrefs()) == ["apache/report.html", "lab3/report.html", "new/report.html"]
-    assert [one.directory for one in newest([entry("new", time=at(9)), entry("old", time=at(3))])] == ["new"]
+    assert [one.directory for one in newest_entries([entry("new", time=at(9)), entry("old", time=at(3))])] == ["new"]
 
 
 def test_each_cell_has_verdict_measurement_and_timeline() -> None:
@@ -122,7 +127,7 @@ def test_aborted_or_refused_drill_shows_the_reason(verdict: dict[str, str]) -> N
 def test_drills_missing_from_the_catalogue_are_shown_last() -> None:
     strange = entry("x", "strange_drill")
     strange.report["group"] = "elsewhere"
-    table = rows([strange, entry("a")], DRILLS)
+    table = build_table_rows([strange, entry("a")], DRILLS)
     assert (table[-1].drill, len(table)) == ("strange_drill", len(DRILLS) + 1)
     assert "strange_drill" in reported(strange).text
 
@@ -133,7 +138,7 @@ def test_reports_that_cannot_be_read_are_named() -> None:
 
 def test_both_implementations_and_stock_spark_share_one_scale() -> None:
     both = [entry("a"), entry("b", daemons="apache", checks=[check(value=2.9, bound=5.0)])]
-    found, text = reported(*both), page(both)
+    found, text = reported(*both), render_index_page(both)
     stock = BASELINES["leader_kill"]["max_failover_s"]
     assert f"stock Spark (reference value): {stock.value:g} s" in text and "sparkd: 0.92 s" in text
     # Longer durations are further to the right. The legend's markers come later in the page.
@@ -152,7 +157,7 @@ def test_report_values_are_escaped() -> None:
         report[name] = bad
     report["versions"] = {"spark": bad}
     other = made(checks=[check(text=bad, unit=bad, value=bad, why=bad, ok=False)])
-    text = page([Entry(report, "../" + bad), Entry(other, "javascript:alert(1)")], [bad])
+    text = render_index_page([Entry(report, "../" + bad), Entry(other, "javascript:alert(1)")], [bad])
     read = Page(text)
     read.check()
     assert not {"\x00", "\x1b", "\u202e"} & set(text)

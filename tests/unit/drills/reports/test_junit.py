@@ -8,11 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from made_report import LATE, TWICE, check, made
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.junit import suite
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.junit import render_junit_xml
 
 
 def read(*reports: dict[str, Any]) -> ElementTree.Element:
-    return ElementTree.fromstring(suite(reports))  # noqa: S314 - Trusted input.
+    return ElementTree.fromstring(render_junit_xml(reports))  # noqa: S314 - Trusted input.
 
 
 def test_a_suite_for_each_drill_and_a_case_for_each_check() -> None:

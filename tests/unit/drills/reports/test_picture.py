@@ -10,18 +10,22 @@ from made_report import made, series
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import rendering as pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import timeline as pictures
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import close_up, spans, window
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import (
+    full_time_range,
+    rows_to_spans,
+    zoomed_time_range,
+)
 
 WHOLE = (-40.0, 80.0)
 
 
 def timeline(*what: Any, **how: Any) -> str:
-    return pages.markup("timeline", pictures.timeline(*what, **how))
+    return pages.render_macro("timeline", pictures.build_timeline(*what, **how))
 
 
 def strip(*what: Any) -> str:
-    picture = pictures.strip(*what)
-    return pages.markup("strip", picture) if picture else ""
+    picture = pictures.build_mini_timeline(*what)
+    return pages.render_macro("strip", picture) if picture else ""
 
 
 def drawn(report: dict[str, Any], span: tuple[float, float] = WHOLE, **how: Any) -> ElementTree.Element:
@@ -115,16 +119,16 @@ def test_narrow_timeline_has_its_own_layout() -> None:
 
 def test_the_close_up_is_around_the_longest_gap() -> None:
     long = series(leaderless=[[0.0, 0.5], [30.0, 34.0]])
-    span = close_up(long)
+    span = zoomed_time_range(long)
     assert span and span[0] < 30 < 34 < span[1] and span[1] - span[0] < 30
-    assert close_up(series(leaderless=[])) == (-3.0, 9.0)
+    assert zoomed_time_range(series(leaderless=[])) == (-3.0, 9.0)
     # There is no close-up if the full timeline is about as short.
-    assert close_up(series(begin_s=-2.0, end_s=4.0)) is None
+    assert zoomed_time_range(series(begin_s=-2.0, end_s=4.0)) is None
 
 
 def test_time_range_omits_old_samples() -> None:
-    assert window(series(begin_s=-400.0)) == (-45.0, 80.0)
-    assert window({}) == (-45.0, 10.0)
+    assert full_time_range(series(begin_s=-400.0)) == (-45.0, 80.0)
+    assert full_time_range({}) == (-45.0, 10.0)
 
 
 def test_a_strip_has_a_lane_for_each_master() -> None:
@@ -148,15 +152,15 @@ def test_time_range_is_finite_for_extreme_values() -> None:
         "faults": [[1e300, 2e300, "x"], [10**400, 0, "y"]],
         "masters": {"a": [[-5, 1e300, "ALIVE"]]},
     }
-    assert len(timeline(made(series=output), window(output), 1100)) < 20_000
+    assert len(timeline(made(series=output), full_time_range(output), 1100)) < 20_000
 
 
 @given(st.dictionaries(st.sampled_from([*series(), "other"]), ANYTHING))
 def test_malformed_series_still_renders(output: dict[str, Any]) -> None:
     report = made(series=output)
-    for span in filter(None, (window(output), close_up(output))):
+    for span in filter(None, (full_time_range(output), zoomed_time_range(output))):
         text = timeline(report, span, 1100)
         ElementTree.fromstring(text)  # noqa: S314 - Trusted input.
         assert not re.search(r'="(nan|inf|-inf)', text)
     strip(output, (-5.0, 15.0))
-    assert all(one.begin == one.begin for one in spans(output.get("jobs")))
+    assert all(one.begin == one.begin for one in rows_to_spans(output.get("jobs")))

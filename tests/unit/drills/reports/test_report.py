@@ -12,10 +12,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definit
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import (
     MAIN_CHECKS,
     ReportError,
-    allowed_checks,
     failed_checks,
-    main_check,
-    read,
+    parse_report,
+    select_headline_check,
+    tolerated_failed_checks,
 )
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -44,12 +44,12 @@ def test_the_verdict(report: dict[str, Any], verdict: str) -> None:
 def test_allowed_failure_is_listed_separately() -> None:
     report = made(checks=[check(), LATE, TWICE])
     assert [one["name"] for one in failed_checks(report)] == ["max_failover_s"]
-    assert [one["name"] for one in allowed_checks(report)] == ["two_leaders"]
+    assert [one["name"] for one in tolerated_failed_checks(report)] == ["two_leaders"]
 
 
 def test_a_report_is_read_as_it_was_written() -> None:
     report = made(checks=[check(), LATE, TWICE])
-    assert read(json.dumps(report)) == report
+    assert parse_report(json.dumps(report)) == report
 
 
 @pytest.mark.parametrize(
@@ -70,43 +70,43 @@ def test_a_report_is_read_as_it_was_written() -> None:
 )
 def test_invalid_report_error_names_the_problem(change: dict[str, Any], output: str) -> None:
     with pytest.raises(ReportError, match=output):
-        read(json.dumps({**made(), **change}))
+        parse_report(json.dumps({**made(), **change}))
 
 
 @pytest.mark.parametrize("text", ["", "[]", "3", '{"schema": ["x"]}', "[" * 100_000])
 def test_invalid_json_is_rejected(text: str) -> None:
     with pytest.raises(ReportError):
-        read(text)
+        parse_report(text)
 
 
 def test_main_check_is_chosen_by_priority() -> None:
     watched = check("max_blindness_s", "longest pause", 0.5)
-    assert main_check(made(checks=[watched, check()]))["name"] == "max_failover_s"  # type: ignore[index]
+    assert select_headline_check(made(checks=[watched, check()]))["name"] == "max_failover_s"  # type: ignore[index]
     # The preferred check stays the main check even if it has no value.
-    assert main_check(made(checks=[watched, check(value=None, ok=False)]))["value"] is None  # type: ignore[index]
-    assert main_check(made(checks=[])) is None
-    assert main_check(made(checks=[watched])) == watched
+    assert select_headline_check(made(checks=[watched, check(value=None, ok=False)]))["value"] is None  # type: ignore[index]
+    assert select_headline_check(made(checks=[])) is None
+    assert select_headline_check(made(checks=[watched])) == watched
 
 
 def test_unchanged_leader_gets_a_main_measurement() -> None:
     stays = check("leader_changes", "changes of leader", 0, bound="0")
     report = made("zookeeper_follower_loss", checks=[stays], measured={"without_leader_s": 0.0}) | {"group": "ensemble"}
-    reported = main_check(report)
+    reported = select_headline_check(report)
     assert reported and (reported["name"], reported["value"], reported["unit"]) == ("max_failover_s", 0.0, "s")
     # The leader did not change, so no leaderless time was measured.
-    assert main_check(report | {"measured": {"without_leader_s": None}})["value"] == 0.0  # type: ignore[index]
+    assert select_headline_check(report | {"measured": {"without_leader_s": None}})["value"] == 0.0  # type: ignore[index]
     gone = check("leader_changes", "changes of leader", None, bound="0", ok=False, why="no leader was seen before the fault")
-    assert main_check(report | {"checks": [gone], "measured": {}}) == gone
+    assert select_headline_check(report | {"checks": [gone], "measured": {}}) == gone
 
 
 def test_worker_drill_does_not_use_a_zero_failover_as_main_check() -> None:
     stall = check("max_job_stall_s", "longest time without a finished job", 32.3)
     for led, name in ((0.0, "max_job_stall_s"), (3.1, "max_failover_s")):
-        reported = main_check(made("worker_power_cut", checks=[check(value=led), stall]) | {"group": "workers"})
+        reported = select_headline_check(made("worker_power_cut", checks=[check(value=led), stall]) | {"group": "workers"})
         assert reported and reported["name"] == name
     # Shuffle fetches from the lost host depend on Spark's own timeouts.
     lost = check("max_lost_tasks_s", "until lost tasks ran elsewhere", 2.9)
-    reported = main_check(made("worker_power_cut", checks=[stall, lost]) | {"group": "workers"})
+    reported = select_headline_check(made("worker_power_cut", checks=[stall, lost]) | {"group": "workers"})
     assert reported == lost
 
 

@@ -8,11 +8,11 @@ from made_report import LATE, TWICE, check, made, series
 from pages import HOSTILE, Page
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.page import LIMIT_BYTES, page
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.page import LIMIT_BYTES, render_report_page
 
 
 def reported(report: dict[str, Any], logs: dict[str, str] | None = None) -> Page:
-    read = Page(page(report, logs or {}))
+    read = Page(render_report_page(report, logs or {}))
     read.check()
     return read
 
@@ -79,10 +79,10 @@ def test_faults_show_what_rolled_them_back() -> None:
 
 def test_a_recovery_directory_is_shown_before_and_after() -> None:
     held = {"before": ["epoch", "app_<1>"], "after": ["epoch"]}
-    shown = page(made(measured={"recovery_directory": held}), {})
+    shown = render_report_page(made(measured={"recovery_directory": held}), {})
     assert "Recovery directory" in shown and "app_&lt;1&gt;" in shown
     assert "<tr><td>epoch</td><td>present</td><td>present</td></tr>" in shown
-    assert "Recovery directory" not in page(made(), {})
+    assert "Recovery directory" not in render_report_page(made(), {})
 
 
 def test_allowances_say_whether_they_were_seen() -> None:
@@ -92,7 +92,7 @@ def test_allowances_say_whether_they_were_seen() -> None:
 
 
 def test_page_is_self_contained_and_supports_dark_and_narrow_screens() -> None:
-    text = page(made(), {})
+    text = render_report_page(made(), {})
     assert "default-src 'none'" in text and "prefers-color-scheme: dark" in text and "max-width: 640px" in text
     assert "http:" not in text and "https:" not in text and "url(" not in text and "@import" not in text
 
@@ -123,7 +123,7 @@ def test_page_size_is_limited() -> None:
     events = [{"at_s": at, "where": "spark82", "event": "x" * 5000, "kind": "master"} for at in range(5000)]
     checks = [check(f"max_{number}_s", "y" * 5000, why="z" * 5000, ok=False) for number in range(40)]
     report = made(checks=checks, series=busy, timeline=events, allowances=[{"check": "x", "why": "w" * 9000}] * 30)
-    text = page(report, {f"host{number} unit": ("v" * 4000 + "\n") * 30 for number in range(60)})
+    text = render_report_page(report, {f"host{number} unit": ("v" * 4000 + "\n") * 30 for number in range(60)})
     assert len(text.encode()) < LIMIT_BYTES
     Page(text).check()
 
@@ -144,7 +144,7 @@ def test_host_output_is_escaped() -> None:
         report[name] = bad
     report["versions"] = {bad: bad, "spark": bad}
     report["baseline"] = {"max_failover_s": {"value": bad, "text": bad, "source": bad}}
-    text = page(report, {bad: bad})
+    text = render_report_page(report, {bad: bad})
     Page(text).check()
     assert not {"\x00", "\x1b", "\u202e"} & set(text)
     assert reported(report | {"verdict": "aborted", "aborted_because": bad}).count("svg", "timeline") == 4

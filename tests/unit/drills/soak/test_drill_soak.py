@@ -34,23 +34,25 @@ EXISTS = soak_checks.Capacity(workers=2, cores=8, memory_mb=4096)
 
 
 def cluster() -> soak.Cluster:
-    return soak.soaked_cluster(PLAN, {"recovery_mode": "ZOOKEEPER"}, {"about": {"lab": True}, "addresses": ADDRESSES, "settings": SETTINGS})
+    return soak.cluster_from_plan(
+        PLAN, {"recovery_mode": "ZOOKEEPER"}, {"about": {"lab": True}, "addresses": ADDRESSES, "settings": SETTINGS}
+    )
 
 
 def test_turn_waits_until_due_unless_the_soak_has_ended() -> None:
-    assert soak.seconds_until(TURN, 1000.0, 10.0, 1010.0) == 20.0
-    assert soak.seconds_until(TURN, 1000.0, 10.0, 1100.0) == 0.0, "a recovery took longer"
-    assert soak.seconds_until(TURN, 1000.0, 10.0, 1600.0) is None
+    assert soak.seconds_until_fault(TURN, 1000.0, 10.0, 1010.0) == 20.0
+    assert soak.seconds_until_fault(TURN, 1000.0, 10.0, 1100.0) == 0.0, "a recovery took longer"
+    assert soak.seconds_until_fault(TURN, 1000.0, 10.0, 1600.0) is None
 
 
 def test_steps_use_the_current_cluster_state() -> None:
-    now = soak.scene(cluster(), "b", ["a"], {"a": "follower", "b": "leader", "c": None})
+    now = soak.build_scene(cluster(), "b", ["a"], {"a": "follower", "b": "leader", "c": None})
     assert (now.leader, now.standbys, now.ensemble_leader, now.seat) == ("b", ("a",), "b", "c")
-    steps, lost_on = soak.steps(now, TURN)
+    steps, lost_on = soak.fault_steps_and_lost_hosts(now, TURN)
     faults = [step for step in steps if step["do"] == "fault"]
     assert [fault["host"] for fault in faults] == lost_on == ["c"]
     assert next(step["seconds"] for step in steps if step["do"] == "pause") == 7.5
-    killed, lost_on = soak.steps(now, Turn(2, 60.0, "leader_kill", 5.0, 0))
+    killed, lost_on = soak.fault_steps_and_lost_hosts(now, Turn(2, 60.0, "leader_kill", 5.0, 0))
     assert ([step["host"] for step in killed if step["do"] == "fault"], lost_on) == (["b"], [])
     assert json.loads(json.dumps(steps)) == steps
 
@@ -104,15 +106,15 @@ def files(**more: Any) -> dict[str, Any]:
 def turns(**more: Any) -> list[dict[str, Any]]:
     """Return the turn records of the two faults."""
     listed = [json.loads(line) for line in files()["steps.jsonl"]][1:4]
-    first = soak.turn_record(TURNS[0].plain(), listed[:1], "", "", [])
-    return [first, {**soak.turn_record(TURNS[1].plain(), listed[1:], "", "", ["b"]), **more}]
+    first = soak.scheduled_fault_record(TURNS[0].as_dict(), listed[:1], "", "", [])
+    return [first, {**soak.scheduled_fault_record(TURNS[1].as_dict(), listed[1:], "", "", ["b"]), **more}]
 
 
 def evaluated(recorded: dict[str, Any] | None = None, listed: list[dict[str, Any]] | None = None, kind: str = "sparkd") -> dict[str, Any]:
     plan = {**PLAN, "kind": kind, "title": "A soak", "group": "soak"}
-    reported = soak.judge(plan, recorded or files(), turns() if listed is None else listed, EXISTS, ADDRESSES)
+    reported = soak.evaluate_soak_test(plan, recorded or files(), turns() if listed is None else listed, EXISTS, ADDRESSES)
     about = reports.About("lab", kind, "lab", {"spark": "4.3.0"}, "0", "2030-01-01T00:00:00+00:00", reported["zero"])
-    return reports.build(plan, about, reported, reported["faults"])
+    return reports.build_report(plan, about, reported, reported["faults"])
 
 
 def values(report: dict[str, Any]) -> dict[str, Any]:
@@ -131,8 +133,8 @@ def test_clean_soak_passes_and_reports_counts() -> None:
     assert measured["violations"] == [] and soak.violation_lines(report) == []
     assert [fault["at_s"] for fault in report["faults"]] == [0.0, 10.5]
     assert [event["kind"] for event in report["timeline"]] == ["fault", "fault", "heal"]
-    assert reports.read(json.dumps(report))["drill"] == "soak"
-    assert texts.render(report).splitlines()[-1] == "PASSED: 0 violations, over 2 faults, 35 submissions and 39 jobs"
+    assert reports.parse_report(json.dumps(report))["drill"] == "soak"
+    assert texts.render_text_report(report).splitlines()[-1] == "PASSED: 0 violations, over 2 faults, 35 submissions and 39 jobs"
 
 
 def test_a_change_of_leader_that_no_fault_explains_is_counted() -> None:
@@ -229,7 +231,9 @@ def not_ok(line: dict[str, Any], why: str) -> dict[str, Any]:
 def test_soak_fails_if_no_fault_was_injected() -> None:
     steps = [json.loads(line) for line in files()["steps.jsonl"]]
     failed = [not_ok(step, "no unit spark-master.service") if step.get("do") == "fault" else step for step in steps[:3]]
-    listed = [soak.turn_record(turn.plain(), [line], "Fault: no unit", "", []) for turn, line in zip(TURNS, failed[1:], strict=True)]
+    listed = [
+        soak.scheduled_fault_record(turn.as_dict(), [line], "Fault: no unit", "", []) for turn, line in zip(TURNS, failed[1:], strict=True)
+    ]
     quiet = files(
         **{
             "steps.jsonl": map(json.dumps, failed),
@@ -243,8 +247,8 @@ def test_soak_fails_if_no_fault_was_injected() -> None:
     assert texts.verdict_line(report).endswith("fault 1 (leader_kill) was not injected: no unit spark-master.service")
     assert texts.verdict_line(report).startswith("FAILED: violations, over 0 faults")
     # There was no leader, so no target was selected.
-    unaimed = [soak.turn_record(turn.plain(), [], "See who leads: there is no leader", "", [], faults=0) for turn in TURNS]
-    assert soak.not_injected(unaimed[0]) == "fault 1 (leader_kill) was not injected: See who leads: there is no leader"
+    unaimed = [soak.scheduled_fault_record(turn.as_dict(), [], "See who leads: there is no leader", "", [], faults=0) for turn in TURNS]
+    assert soak.injection_failure_reason(unaimed[0]) == "fault 1 (leader_kill) was not injected: See who leads: there is no leader"
 
 
 def test_partial_injection_is_a_violation_but_a_later_step_failure_is_not() -> None:
@@ -254,16 +258,16 @@ def test_partial_injection_is_a_violation_but_a_later_step_failure_is_not() -> N
         "steps": [second["steps"][0], not_ok(second["steps"][1], "b cannot be reached")],
         "error": "Undo: b cannot be reached",
     }
-    assert soak.not_injected(cut_off) == ""
+    assert soak.injection_failure_reason(cut_off) == ""
     report = evaluated(listed=[first, cut_off])
     assert values(report) == {} and report["measured"]["turns_failed"] == ["2 (worker_kill): Undo: b cannot be reached"]
     half = {**first, "faults": 2, "error": "Do: the connection is gone"}
-    assert soak.not_injected(half) == "fault 1 (leader_kill) was not injected completely, 1 of 2: Do: the connection is gone"
+    assert soak.injection_failure_reason(half) == "fault 1 (leader_kill) was not injected completely, 1 of 2: Do: the connection is gone"
     failed = {**first, "faults": 2, "steps": [*first["steps"], not_ok(first["steps"][0], "no such unit")]}
-    assert soak.not_injected(failed).endswith("1 of 2: no such unit")
+    assert soak.injection_failure_reason(failed).endswith("1 of 2: no such unit")
     spared = {**first["steps"][0], "hit": False}
-    assert soak.not_injected({**first, "faults": 2, "steps": [*first["steps"], spared]}) == ""
-    assert soak.not_injected({**first, "steps": [spared]}) == "fault 1 (leader_kill) was not injected: its target was not found"
+    assert soak.injection_failure_reason({**first, "faults": 2, "steps": [*first["steps"], spared]}) == ""
+    assert soak.injection_failure_reason({**first, "steps": [spared]}) == "fault 1 (leader_kill) was not injected: its target was not found"
     assert values(evaluated(listed=[half, second])) == {"violations": 1, "not_injected": 1}
 
 
@@ -297,12 +301,14 @@ def test_early_observer_exit_or_unpolled_master_fails() -> None:
     report = evaluated(files(**{"observer.jsonl": lines(28.0)}))
     assert values(report) == {"max_blindness_s": pytest.approx(7.35, abs=0.1)}
     plan = {**PLAN, "masters": ["a", "b", "c"]}
-    reported = soak.judge(plan, files(), turns(), EXISTS, ADDRESSES)
+    reported = soak.evaluate_soak_test(plan, files(), turns(), EXISTS, ADDRESSES)
     assert next(check["value"] for check in reported["checks"] if check["name"] == "max_blindness_s") == pytest.approx(35.3, abs=0.1)
 
 
 def test_truncated_file_fails() -> None:
-    reported = soak.judge({**PLAN, "title": "A soak", "group": "soak"}, files(), turns(), EXISTS, ADDRESSES, ["observer.jsonl of c"])
+    reported = soak.evaluate_soak_test(
+        {**PLAN, "title": "A soak", "group": "soak"}, files(), turns(), EXISTS, ADDRESSES, ["observer.jsonl of c"]
+    )
     [check] = [check for check in reported["checks"] if not check["ok"]]
     assert (check["name"], check["value"], check["why"]) == ("truncated", 1, "observer.jsonl of c")
 
@@ -337,12 +343,12 @@ def test_turns_are_recorded_and_evaluated(tmp_path: Path) -> None:
         (tmp_path / name).write_text("".join(f"{line}\n" for line in recorded))
     for turn in turns():
         steps = [{**step, "begin": WALL + step["begin"], "end": WALL + step["end"]} for step in turn["steps"]]
-        noted_turn = {name: turn[name] for name in TURN.plain()}
+        noted_turn = {name: turn[name] for name in TURN.as_dict()}
         aimed = {"lost_on": turn["lost_on"], "steps": [{"do": "fault"}] * turn["number"]}
         shown = {"turn": noted_turn, "steps": steps, "aimed": aimed, "seen": {"reached": True}, "planned": planned}
         assert acted(drill_soak.ActionModule, {"state": "noted", **shown})["go"]
     reported = acted(drill_judge.ActionModule, {"planned": planned, "clock": CLOCK, "begun": WALL}, ANSWERED)["result"]
-    report = reports.read((tmp_path / "report.json").read_text())
+    report = reports.parse_report((tmp_path / "report.json").read_text())
     # Only one of the second turn's two faults was injected. Host a was not cleaned up, and host c was unreachable.
     assert values(report) == {"violations": 3, "not_injected": 1, "not_healed": 2, "truncated": 1} and reported["verdict"] == "failed"
     assert report["deployment"] == "production"
@@ -357,6 +363,6 @@ def test_truncated_recording_aborts_a_drill(tmp_path: Path) -> None:
         "aborted",
         "these recorded files are too large and were truncated: observer.jsonl of c",
     )
-    report = reports.read((tmp_path / "report.json").read_text())
+    report = reports.parse_report((tmp_path / "report.json").read_text())
     assert report["deployment"] == "production"
     assert "for f in /srv/drill.faults/undo-*.sh" in (tmp_path / "steps.jsonl").read_text()

@@ -31,7 +31,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene i
     Step,
     Undo,
     Wait,
-    plain,
+    step_to_dict,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import before as steps_before
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as steps_drivers
@@ -86,10 +86,10 @@ def test_every_fault_has_a_valid_rollback(drill: Drill, at: Scene, steps: list[S
     names = [(fault.name, fault.host) for fault in faults_of(steps)]
     assert len(set(names)) == len(names), "one rollback script would replace another"
     for fault in faults_of(steps):
-        assert rollback.check_name("fault", fault.name) == fault.name
+        assert rollback.validate_name("fault", fault.name) == fault.name
         assert fault.inject and fault.undo and fault.what and (fault.unit or fault.where == LAB)
-        rollback.check_commands("inject", plain(fault)["inject"])
-        rollback.check_commands("undo", plain(fault)["undo"])
+        rollback.validate_commands("inject", step_to_dict(fault)["inject"])
+        rollback.validate_commands("undo", step_to_dict(fault)["undo"])
     injected: set[tuple[str, str]] = set()
     for step in steps:
         if isinstance(step, Fault):
@@ -113,7 +113,7 @@ def test_every_step_has_a_valid_host_and_arguments(drill: Drill, at: Scene, step
             assert step.what and step.name != "run"
         if isinstance(step, Pause):
             assert 0 < step.seconds <= 60 and step.why
-    json.dumps([plain(step) for step in steps])
+    json.dumps([step_to_dict(step) for step in steps])
     waiting = sum(step.seconds for step in steps if isinstance(step, Pause))
     assert waiting <= 60, "the whole set takes 75 minutes"
 
@@ -151,7 +151,7 @@ def test_lab_faults_are_lab_only(drill: Drill, at: Scene, steps: list[Step]) -> 
 @EACH
 def test_host_level_faults_declare_their_targets(drill: Drill, at: Scene, steps: list[Step]) -> None:
     whole = {fault.host for fault in faults_of(steps) if fault.where == LAB or fault.inject[0][0] == "nft"}
-    named = {"leader": at.leader, "worker": steps_workers.chosen_worker(at)}
+    named = {"leader": at.leader, "worker": steps_workers.choose_target_worker(at)}
     assert whole == ({named[part] for part in drill.hits} if steps == drill.steps(at) else set())
     assert at.seat not in whole
 
@@ -199,31 +199,31 @@ def describe_steps(name: str, daemons: str = SPARKD, **more: Any) -> list[str]:
 
 def test_a_hang_outlasts_session_and_watchdog_before_it_is_woken() -> None:
     at = scene()
-    steps = steps_leader.leader_hang(at)
+    steps = steps_leader.leader_hang_steps(at)
     hang, pause = steps[0], steps[1]
     assert isinstance(hang, Fault) and isinstance(pause, Pause)
     assert hang.inject == (("systemctl", "kill", "--signal=STOP", "--kill-who=main", "spark-master.service"),)
     assert pause.seconds > at.settings["watchdog_s"] == 20
-    assert steps_leader.hang_s(scene(daemons="apache")) == 9
+    assert steps_leader.hang_duration_s(scene(daemons="apache")) == 9
     assert describe_steps("leader_hang")[1:] == ["leads not_host=a", "undo hang-master-a", "status host=a status=STANDBY"]
 
 
 def test_without_a_watchdog_only_the_watchdog_differs() -> None:
-    watched, unwatched = steps_leader.leader_hang(scene())[0], steps_leader.leader_hang_unwatched(scene())[0]
+    watched, unwatched = steps_leader.leader_hang_steps(scene())[0], steps_leader.hang_without_watchdog_steps(scene())[0]
     assert isinstance(watched, Fault) and isinstance(unwatched, Fault)
     assert unwatched.inject[1:] == watched.inject and unwatched.undo[1:] == watched.undo
     assert unwatched.inject[0][-2:] == ("spark-master.service", "0") and unwatched.undo[0][-1] == "20000000"
 
 
 def test_a_power_cut_silences_the_host_first() -> None:
-    cut = steps_leader.leader_power_cut(scene())[0]
+    cut = steps_leader.leader_power_cut_steps(scene())[0]
     assert isinstance(cut, Fault) and [command[:3] for command in cut.inject] == [("podman", "exec", "a"), ("podman", "kill", "a")]
     assert cut.inject[0][-1].count("\ndrop\n") == 2
     assert cut.undo[0] == ("podman", "start", "a")
 
 
 def test_rolling_outage_kills_the_current_leader() -> None:
-    steps = steps_masters.rolling_outage(of(DRILLS["rolling_outage"], SPARKD))
+    steps = steps_masters.rolling_outage_steps(of(DRILLS["rolling_outage"], SPARKD))
     assert [step.do for step in steps] == ["look", "fault", "wait", "pause", "undo", "wait", "wait"] * 3
     assert {step.host for step in steps if isinstance(step, Fault | Undo)} == {LEADER}
 
@@ -246,9 +246,9 @@ def test_the_ensemble_loses_a_follower_its_leader_or_its_quorum() -> None:
     assert describe_steps("zookeeper_follower_loss")[0] == "fault down-zookeeper-a", "on the leading master's host"
     assert describe_steps("zookeeper_follower_loss", ensemble_leader="a")[0] == "fault down-zookeeper-b"
     assert describe_steps("zookeeper_leader_loss")[0] == "fault down-zookeeper-c"
-    lost = steps_ensemble.lost_quorum(scene())
+    lost = steps_ensemble.servers_that_break_quorum(scene())
     assert lost == ["a", "c"]
-    assert len(steps_ensemble.lost_quorum(scene(servers=tuple("abcde")))) == 3
+    assert len(steps_ensemble.servers_that_break_quorum(scene(servers=tuple("abcde")))) == 3
     assert describe_steps("zookeeper_quorum_loss") == [
         "fault down-zookeeper-a",
         "fault down-zookeeper-c",
@@ -275,18 +275,18 @@ def test_an_ensembles_outage_can_be_observed_after_the_leaders_session(name: str
 
 
 def test_target_worker_is_preferably_not_a_master() -> None:
-    assert steps_workers.chosen_worker(scene()) == "c"
-    assert steps_workers.chosen_worker(scene(masters=("a", "b", "c"))) == "b"
-    assert steps_workers.chosen_worker(scene(leader="b", workers=("b",), masters=("a", "b"))) == "b"
+    assert steps_workers.choose_target_worker(scene()) == "c"
+    assert steps_workers.choose_target_worker(scene(masters=("a", "b", "c"))) == "b"
+    assert steps_workers.choose_target_worker(scene(leader="b", workers=("b",), masters=("a", "b"))) == "b"
 
 
 def test_killed_worker_stays_down_until_the_loss_is_detected() -> None:
     moved = "moved places=['c', '10.0.0.3']"
     assert describe_steps("worker_kill") == ["fault down-worker-c", "workers count=1", moved, "undo down-worker-c", "workers count=2"]
-    kill = steps_workers.worker_kill(scene())[0]
+    kill = steps_workers.worker_kill_steps(scene())[0]
     assert isinstance(kill, Fault) and kill.inject[-1] == ("systemctl", "kill", "--signal=KILL", "--kill-who=all", "spark-worker.service")
     assert describe_steps("worker_main_kill")[0] == "fault kill-worker-c"
-    missed = steps_workers.worker_freeze(scene())[1]
+    missed = steps_workers.worker_freeze_steps(scene())[1]
     assert isinstance(missed, Wait) and missed.timeout_s > 2 * 15
 
 
@@ -294,7 +294,7 @@ def test_leader_dies_before_it_detects_the_worker_loss() -> None:
     words = describe_steps("leader_and_worker_loss")
     assert words[:3] == ["fault hang-worker-c", "fault kill-master-a", "fault down-worker-c"]
     assert words.index("undo hang-worker-c") < words.index("undo down-worker-c"), "nothing that is stopped is left when the unit starts"
-    stopped = steps_workers.leader_and_worker_loss(scene())[0]
+    stopped = steps_workers.leader_and_worker_loss_steps(scene())[0]
     assert isinstance(stopped, Fault) and "--kill-who=all" in stopped.inject[-1]
 
 
@@ -306,7 +306,7 @@ def test_only_a_standby_is_left() -> None:
 
 def test_master_without_recovery_stays_down() -> None:
     assert describe_steps("no_recovery") == ["fault down-master-a", "nobody s=5"]
-    down = steps_recovery.no_recovery(of(DRILLS["no_recovery"], SPARKD))[0]
+    down = steps_recovery.kill_without_recovery_steps(of(DRILLS["no_recovery"], SPARKD))[0]
     assert isinstance(down, Fault) and "Restart=no" in down.inject[0]
 
 
@@ -323,13 +323,13 @@ def test_drivers_are_submitted_before_or_during_the_outage() -> None:
     assert describe_steps("queued_drivers_survive")[:3] == ["run queue", "fault kill-master-a", "leads not_host=a"]
     outage = describe_steps("submissions_during_outage")
     assert outage.index("fault down-master-a") < outage.index("run outage") < outage.index("undo down-master-b")
-    run = next(step for step in steps_drivers.queued_drivers_survive(scene()) if isinstance(step, Run))
+    run = next(step for step in steps_drivers.queued_drivers_survive_steps(scene()) if isinstance(step, Run))
     assert run.argv[:3] == ("python3", "/var/lib/drill/work.py", "queue") and "--key=key-1" in run.argv and not run.may_fail
 
 
 def test_supervised_drivers_worker_is_located_first() -> None:
     """All workers are searched before any is killed, because the driver then moves to another worker."""
-    asked = [step for step in steps_drivers.driver_supervise(scene()) if isinstance(step, Fault)][1:]
+    asked = [step for step in steps_drivers.supervised_driver_steps(scene()) if isinstance(step, Fault)][1:]
     assert [(fault.name, fault.host) for fault in asked] == [
         ("found-worker-b", "b"),
         ("found-worker-c", "c"),
@@ -348,7 +348,7 @@ def test_worker_is_killed_after_the_second_attempt_starts(tmp_path: Path, monkey
     ran = tmp_path / "ran.jsonl"
     ran.write_text('{"event":"start","id":"key-1-supervised-1","host":"b"}\n')
     monkeypatch.setattr(steps_drivers, "_HERE", str(tmp_path / "here"))
-    steps = steps_drivers.driver_supervise(scene(daemons=daemons, settings={**scene().settings, "ran_file": str(ran)}))
+    steps = steps_drivers.supervised_driver_steps(scene(daemons=daemons, settings={**scene().settings, "ran_file": str(ran)}))
     names = [step.name for step in steps if isinstance(step, Fault)]
     assert daemons == "sparkd" or (names[:2] == ["begun-worker-b", "begun-worker-c"] and "master" in names[2])
     command = next(step for step in steps if isinstance(step, Fault) and step.name == f"{waiting}-worker-b").inject[0]
@@ -365,9 +365,9 @@ def test_worker_is_killed_after_the_second_attempt_starts(tmp_path: Path, monkey
 
 def test_too_many_workers_to_fill_are_rejected() -> None:
     names = [f"w{number}" for number in range(steps_drivers.BLOCKERS_MAX + 1)]
-    assert steps_drivers.queued_drivers_survive(scene(workers=tuple(names[1:])))
+    assert steps_drivers.queued_drivers_survive_steps(scene(workers=tuple(names[1:])))
     with pytest.raises(Refusal, match=r"65 workers.*at most 64"):
-        steps_drivers.queued_drivers_survive(scene(workers=tuple(names)))
+        steps_drivers.queued_drivers_survive_steps(scene(workers=tuple(names)))
 
 
 VARS = yaml.safe_load((Path(__file__).parents[4] / "roles" / "drill" / "vars" / "main.yml").read_text())
@@ -397,13 +397,17 @@ def test_cleanup_kills_submitted_drivers() -> None:
     names = {step.name for drill in DRILLS.values() for step in drill.steps(of(drill, drill.needs.kinds[0])) if isinstance(step, Run)}
     mine = {
         next(step.name for step in make(scene()) if isinstance(step, Run))
-        for make in (steps_drivers.driver_supervise, steps_drivers.submissions_during_outage, steps_drivers.queued_drivers_survive)
+        for make in (
+            steps_drivers.supervised_driver_steps,
+            steps_drivers.submissions_during_outage_steps,
+            steps_drivers.queued_drivers_survive_steps,
+        )
     }
     listed = set(re.findall(r"\[('\w+'(?:, '\w+')*)\]", VARS["_drill_submitted_drivers"])[0].replace("'", "").split(", "))
     assert listed == mine and mine < names
     free = VARS["_drill_end_drivers"]
     assert "free" in free["argv"] and free["timeout_s"] > 90
-    assert free.keys() == plain(Run("free", ())).keys()
+    assert free.keys() == step_to_dict(Run("free", ())).keys()
     tasks = yaml.safe_load((Path(__file__).parents[4] / "roles" / "drill" / "tasks" / "heal.yml").read_text())
     (task,) = [task for task in tasks if "_drill_end_drivers" in str(task)]
     assert task is tasks[-2] and "rest.key" in str(tasks[-1]), "it still needs the key"
@@ -414,8 +418,8 @@ def test_cleanup_kills_submitted_drivers() -> None:
 
 
 def test_leadership_goes_to_the_host_without_a_worker() -> None:
-    assert steps_before.leader_without_worker(scene()) == []
-    steps = steps_before.leader_without_worker(scene(leader="b", standbys=("a",)))
+    assert steps_before.move_leader_off_workers(scene()) == []
+    steps = steps_before.move_leader_off_workers(scene(leader="b", standbys=("a",)))
     assert [(step.do, getattr(step, "host", "")) for step in steps] == [("fault", "b"), ("wait", ""), ("wait", ""), ("undo", "b")]
     assert steps_before.master_without_worker(scene(leader="b", workers=("a", "b", "c"))) == "b"
 
@@ -426,17 +430,17 @@ def test_intended_leader_is_moved_to_the_front_of_the_queue() -> None:
 
 
 def test_zookeeper_leader_is_moved_off_a_host() -> None:
-    assert steps_before.leaders_apart(scene()) == []
-    steps = steps_before.leaders_apart(scene(ensemble_leader="a"))
+    assert steps_before.separate_leaders(scene()) == []
+    steps = steps_before.separate_leaders(scene(ensemble_leader="a"))
     assert isinstance(steps[0], Fault) and (steps[0].host, steps[0].unit) == ("a", "zookeeper.service")
-    assert steps_before.ensemble_leader_off(scene(ensemble_leader="a", servers=("a",)), "a") == []
-    first = steps_before.leaders_apart(scene(leader="b", standbys=("a",), ensemble_leader="a"))
+    assert steps_before.move_zookeeper_leader_off_host(scene(ensemble_leader="a", servers=("a",)), "a") == []
+    first = steps_before.separate_leaders(scene(leader="b", standbys=("a",), ensemble_leader="a"))
     assert {step.unit for step in first if isinstance(step, Fault)} == {"zookeeper.service"}, "the master's turn comes when that is done"
 
 
 def test_zookeeper_leader_is_moved_to_the_most_current_server() -> None:
     """Server c stops while a and b elect. Then b stops and c returns out of date, so that a wins. Finally b returns."""
-    steps = steps_before.leaders_together(scene())
+    steps = steps_before.colocate_leaders(scene())
     assert [f"{step.do} {getattr(step, 'host', '')}".strip() for step in steps] == [
         "fault c",
         "wait",
@@ -446,18 +450,18 @@ def test_zookeeper_leader_is_moved_to_the_most_current_server() -> None:
         "undo b",
         "wait",
     ]
-    assert steps_before.leaders_together(scene(ensemble_leader="a")) == []
-    assert steps_before.ensemble_leader_on(scene(servers=tuple("abcde")), "a") == []
+    assert steps_before.colocate_leaders(scene(ensemble_leader="a")) == []
+    assert steps_before.move_zookeeper_leader_to_host(scene(servers=tuple("abcde")), "a") == []
 
 
 def test_leaders_are_moved_off_the_target_worker() -> None:
-    assert [step.host for step in steps_workers.leaders_on_other_hosts(scene()) if isinstance(step, Fault)] == ["c"], (
+    assert [step.host for step in steps_workers.move_leaders_off_target_host(scene()) if isinstance(step, Fault)] == ["c"], (
         "the ensemble's leader goes elsewhere"
     )
     alone = scene(leader="b", standbys=("a",), workers=("b",), ensemble_leader="a")
-    assert [step.host for step in steps_workers.leaders_on_other_hosts(alone) if isinstance(step, Fault)] == ["b"]
+    assert [step.host for step in steps_workers.move_leaders_off_target_host(alone) if isinstance(step, Fault)] == ["b"]
 
 
 def test_names_of_faults_are_short_and_plain() -> None:
-    name = same_faults.name_of("down-zookeeper", "Host.Example." + "x" * 80)
+    name = same_faults.fault_name("down-zookeeper", "Host.Example." + "x" * 80)
     assert re.fullmatch(r"down-zookeeper-host-example-x{36}", name), name

@@ -9,19 +9,29 @@ from typing import Any
 import pytest
 from drill_scenes import scene
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import LAB, Fault, Look, Pause, Run, Site, Undo, Wait, plain
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import (
+    LAB,
+    Fault,
+    Look,
+    Pause,
+    Run,
+    Site,
+    Undo,
+    Wait,
+    step_to_dict,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import recovery
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import (
     Clock,
     Setting,
     StepError,
-    call,
-    ends_drill,
-    hosts_by_part,
-    on_seat_clock,
-    resolve,
-    step_record,
-    why_failed,
+    build_module_call,
+    build_step_record,
+    convert_to_observer_clock,
+    hosts_by_placeholder,
+    resolve_host_placeholders,
+    should_abort_drill,
+    step_failure_reason,
 )
 
 SETTING = Setting("leader_kill", "/var/lib/drill", "/var/lib/drill-lab", 300, "spark")
@@ -29,25 +39,25 @@ FAULT = Fault("kill", "@leader", "SIGKILL of the leader", (("true",),), (("start
 
 
 def arguments(step: Any) -> dict[str, Any]:
-    found = call(plain(step), SETTING)
+    found = build_module_call(step_to_dict(step), SETTING)
     assert found is not None
     return dict(found.arguments)
 
 
 def test_placeholders_are_resolved_everywhere() -> None:
-    who = hosts_by_part("a", ["b", "c"], "s")
-    step = resolve(plain(FAULT), who)
+    who = hosts_by_placeholder("a", ["b", "c"], "s")
+    step = resolve_host_placeholders(step_to_dict(FAULT), who)
     assert (step["host"], step["undo"]) == ("a", [["start", "a"]])
-    assert resolve(plain(Wait("leads", 5, {"not_host": "@leader"})), who)["arguments"] == {"not_host": "a"}
-    assert resolve("@standby and @seat", who) == "b and s"
-    assert resolve("x@leader @leaders mail@seat.org", who) == "x@leader @leaders mail@seat.org"
+    assert resolve_host_placeholders(step_to_dict(Wait("leads", 5, {"not_host": "@leader"})), who)["arguments"] == {"not_host": "a"}
+    assert resolve_host_placeholders("@standby and @seat", who) == "b and s"
+    assert resolve_host_placeholders("x@leader @leaders mail@seat.org", who) == "x@leader @leaders mail@seat.org"
 
 
 def test_placeholder_without_a_host_raises_an_error() -> None:
     with pytest.raises(StepError, match="there is no leader"):
-        resolve("@leader", hosts_by_part(None, [], "s"))
+        resolve_host_placeholders("@leader", hosts_by_placeholder(None, [], "s"))
     with pytest.raises(StepError, match="no standby"):
-        resolve(["@standby"], hosts_by_part("a", [], "s"))
+        resolve_host_placeholders(["@standby"], hosts_by_placeholder("a", [], "s"))
 
 
 def test_host_faults_use_systemd_timers_and_lab_faults_use_a_process() -> None:
@@ -75,10 +85,10 @@ def test_command_runs_as_the_spark_user_in_a_drill_unit() -> None:
 
 
 def test_pause_and_site_steps_have_no_module_call() -> None:
-    assert call(plain(Pause(3)), SETTING) is None
-    assert call(plain(Site("moved.yml", "hosts.yml", "moved")), SETTING) is None
+    assert build_module_call(step_to_dict(Pause(3)), SETTING) is None
+    assert build_module_call(step_to_dict(Site("moved.yml", "hosts.yml", "moved")), SETTING) is None
     with pytest.raises(StepError, match="no such step"):
-        call({"do": "dance"}, SETTING)
+        build_module_call({"do": "dance"}, SETTING)
 
 
 @pytest.mark.parametrize(
@@ -120,12 +130,12 @@ def test_pause_and_site_steps_have_no_module_call() -> None:
     ],
 )
 def test_which_failures_abort_a_drill(step: Any, result: dict[str, Any], why: str, ends: bool) -> None:
-    assert why_failed(plain(step), result) == why
-    assert ends_drill(plain(step), why) is ends
+    assert step_failure_reason(step_to_dict(step), result) == why
+    assert should_abort_drill(step_to_dict(step), why) is ends
 
 
 def test_step_records_use_the_observer_hosts_clock() -> None:
-    line = step_record(plain(FAULT), 1000.0, 1001.5, {"at": 1000.9, "pid": 7}, "")
+    line = build_step_record(step_to_dict(FAULT), 1000.0, 1001.5, {"at": 1000.9, "pid": 7}, "")
     assert (line["do"], line["name"], line["host"], line["ok"], line["error"], line["at"]) == (
         "fault",
         "kill",
@@ -136,16 +146,16 @@ def test_step_records_use_the_observer_hosts_clock() -> None:
     )
     # The wall clocks agree, so the 0.4 s difference is the response delay.
     agreed = Clock(monotonic=50.0, wall=999.0, controller=999.4)
-    (seen,) = on_seat_clock([line], agreed)
+    (seen,) = convert_to_observer_clock([line], agreed)
     assert (seen["begin"], seen["end"], seen["at"]) == (51.0, 52.5, 1000.9)
     # With an hour of clock skew, the two readings are treated as simultaneous.
-    (seen,) = on_seat_clock([line], Clock(monotonic=50.0, wall=4599.0, controller=999.0))
+    (seen,) = convert_to_observer_clock([line], Clock(monotonic=50.0, wall=4599.0, controller=999.0))
     assert (seen["begin"], seen["end"]) == (51.0, 52.5)
 
 
 def test_wait_steps_have_a_description() -> None:
-    assert step_record(plain(Wait("status", 5, {"host": "a"})), 0, 1, {}, "")["what"] == "status (host a)"
-    assert step_record(plain(Pause(2, "it is gone")), 0, 1, {}, "x")["what"] == "it is gone"
+    assert build_step_record(step_to_dict(Wait("status", 5, {"host": "a"})), 0, 1, {}, "")["what"] == "status (host a)"
+    assert build_step_record(step_to_dict(Pause(2, "it is gone")), 0, 1, {}, "x")["what"] == "it is gone"
 
 
 @pytest.mark.parametrize("secure", [False, True])
@@ -157,8 +167,8 @@ def test_the_recovery_directory_is_listed_by_its_owner(tmp_path: Path, secure: b
     (tmp_path / "it's state").mkdir()
     (tmp_path / "it's state/journal").write_text("abc")
     settings = {"secure": secure, "recovery_directory": f"{tmp_path}/it's state", "drill_dir": str(tmp_path)}
-    step = recovery.filesystem_restart(replace(scene(), settings={**scene().settings, **settings}))[0]
-    made = call(plain(step), Setting("filesystem_restart", str(tmp_path), "", 300, master_user="spark-master"))
+    step = recovery.filesystem_restart_steps(replace(scene(), settings={**scene().settings, **settings}))[0]
+    made = build_module_call(step_to_dict(step), Setting("filesystem_restart", str(tmp_path), "", 300, master_user="spark-master"))
     assert made is not None
     subprocess.run(made.arguments["argv"], env={"PATH": f"{tmp_path}:{os.defpath}"}, check=True)
     assert (tmp_path / "directory-before.jsonl").read_text() == '{"kind":"file","name":"journal","bytes":3}\n'

@@ -16,7 +16,7 @@ import pytest
 import yaml
 from drill_servers import Clock, Cluster, http, lines, spark_home
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_work
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_work_script_output
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as plan_work
 
 import drill_pages  # isort: skip - drill_servers sets sys.path.
@@ -50,49 +50,49 @@ def page(**states: str) -> Page:
 
 def test_a_driver_is_followed_from_state_to_state() -> None:
     watch = Watch(Pages({}), ["d1", "d2"], new_ids=False)
-    assert watch.take(page(d1="SUBMITTED", d2="RUNNING"), 0) == [("d1", "SUBMITTED"), ("d2", "RUNNING")]
-    assert watch.take(page(d1="RUNNING", d2="RUNNING"), 1) == [("d1", "RUNNING")]
-    assert watch.take(page(d1="FINISHED", d2="RELAUNCHING"), 2) == [("d1", "FINISHED"), ("d2", "RELAUNCHING")]
-    assert watch.left() == ["d2"]
+    assert watch.apply_leader_response(page(d1="SUBMITTED", d2="RUNNING"), 0) == [("d1", "SUBMITTED"), ("d2", "RUNNING")]
+    assert watch.apply_leader_response(page(d1="RUNNING", d2="RUNNING"), 1) == [("d1", "RUNNING")]
+    assert watch.apply_leader_response(page(d1="FINISHED", d2="RELAUNCHING"), 2) == [("d1", "FINISHED"), ("d2", "RELAUNCHING")]
+    assert watch.unfinished_drivers() == ["d2"]
     # A final state is kept even if a later list differs.
-    assert watch.take(page(d2="ERROR"), 3) == [("d2", "ERROR")]
-    assert watch.left() == []
+    assert watch.apply_leader_response(page(d2="ERROR"), 3) == [("d2", "ERROR")]
+    assert watch.unfinished_drivers() == []
 
 
 def test_driver_is_marked_unlisted_only_after_a_delay() -> None:
     watch = Watch(Pages({}), ["d1"], new_ids=False)
-    assert watch.take(page(), 0) == [] and watch.take(page(), 9) == []
-    assert watch.take(page(d1="RUNNING"), 9.5) == [("d1", "RUNNING")]
-    assert watch.take(page(), 10) == [] and watch.take(page(), 19.9) == []
-    assert watch.take(page(), 20) == [("d1", "not listed")]
-    assert watch.left() == []
+    assert watch.apply_leader_response(page(), 0) == [] and watch.apply_leader_response(page(), 9) == []
+    assert watch.apply_leader_response(page(d1="RUNNING"), 9.5) == [("d1", "RUNNING")]
+    assert watch.apply_leader_response(page(), 10) == [] and watch.apply_leader_response(page(), 19.9) == []
+    assert watch.apply_leader_response(page(), 20) == [("d1", "not listed")]
+    assert watch.unfinished_drivers() == []
 
 
 def test_a_relaunched_driver_is_followed_under_its_new_id() -> None:
     watch = Watch(Pages({}), ["d1"], new_ids=True)
-    watch.take(page(d0="RUNNING", d1="RUNNING"), 0)
-    watch.take(page(d0="RUNNING", d1="RELAUNCHING", d3="SUBMITTED"), 1)
-    assert (watch.left(), watch.first("d3")) == (["d3"], "d1")
-    watch.take(page(d0="RUNNING", d1="RELAUNCHING", d3="FINISHED"), 2)
-    assert watch.left() == []
+    watch.apply_leader_response(page(d0="RUNNING", d1="RUNNING"), 0)
+    watch.apply_leader_response(page(d0="RUNNING", d1="RELAUNCHING", d3="SUBMITTED"), 1)
+    assert (watch.unfinished_drivers(), watch.original_driver_id("d3")) == (["d3"], "d1")
+    watch.apply_leader_response(page(d0="RUNNING", d1="RELAUNCHING", d3="FINISHED"), 2)
+    assert watch.unfinished_drivers() == []
 
 
 def test_states_do_not_change_without_a_leader(cluster: Cluster, given: list[str]) -> None:
     about = json.loads(Path(given[0].partition("=")[2]).read_text())
-    pages = Pages(dict(map(drill_pages.named_endpoint, about["page"])))
+    pages = Pages(dict(map(drill_pages.parse_named_endpoint, about["page"])))
     watch = Watch(pages, ["d1"], new_ids=False)
     cluster.status = "STANDBY"
-    assert not watch.until_ended(0.2, lambda *_: pytest.fail("told"), 0.05)
-    assert "a: STANDBY" in drill_pages.said(pages.each())
-    assert pages.leader() is None
+    assert not watch.wait_until_drivers_end(0.2, lambda *_: pytest.fail("told"), 0.05)
+    assert "a: STANDBY" in drill_pages.describe_master_statuses(pages.query_all_masters())
+    assert pages.find_leader() is None
 
 
 def test_invalid_responses_become_errors() -> None:
     for output in ((500, b"{}"), (200, b"[]"), (200, b"{}"), None):
         with http(lambda *_, output=output: output) as port:
-            answer = drill_pages.ask(("127.0.0.1", port))
+            answer = drill_pages.fetch_master_status(("127.0.0.1", port))
             assert answer.status is None and answer.error
-    assert drill_pages.read_lines("/none") == []
+    assert drill_pages.read_json_lines("/none") == []
 
 
 # --- the stream ----------------------------------------------------------------------------------------------------------
@@ -226,7 +226,7 @@ def test_free_kills_the_drivers_of_an_aborted_drill(cluster: Cluster, given: lis
     (freed,) = output(tmp_path, "freed")
     assert freed["left"] == [] and freed["states"] == dict.fromkeys(cluster.killed, "KILLED")
     assert work.main(["free", *given]) == 0 and len(output(tmp_path, "freed")) == 1, "once"
-    assert parse_work((tmp_path / "out.jsonl").read_text().splitlines()).released is None, "nobody made room for what waited"
+    assert parse_work_script_output((tmp_path / "out.jsonl").read_text().splitlines()).released is None, "nobody made room for what waited"
 
 
 def test_free_skips_finished_drivers(cluster: Cluster, given: list[str], tmp_path: Path) -> None:
@@ -254,7 +254,7 @@ def test_blocker_lifetime_equals_the_rollback_delay() -> None:
 
 
 def test_queue_fails_if_its_drivers_start(cluster: Cluster, given: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(work.Work, "_block", lambda _: 1)
+    monkeypatch.setattr(work.Work, "_occupy_all_cores", lambda _: 1)
     assert work.main(["queue", *given, "--drivers=1"]) == 1
 
 
@@ -323,6 +323,6 @@ def test_a_word_count_is_waited_for_until_half_way(tmp_path: Path, capsys: pytes
 
 
 def test_memory_in_mebibytes() -> None:
-    assert [work.mebibytes(text) for text in ("64m", "2g", "512", "2048k")] == [64, 2048, 512, 2]
+    assert [work.parse_size_mib(text) for text in ("64m", "2g", "512", "2048k")] == [64, 2048, 512, 2]
     with pytest.raises(ValueError):
-        work.mebibytes("x")
+        work.parse_size_mib("x")

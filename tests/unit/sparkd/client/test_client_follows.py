@@ -27,7 +27,7 @@ from sparkd.core.effects import Answer
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.errors import NotAlive
-from sparkd.http.security.auth import BadToken, verify
+from sparkd.http.security.auth import BadToken, verify_token
 from sparkd.rpc import control
 
 COMMAND = {"kind": "command", "argv": ["true"]}
@@ -253,9 +253,9 @@ def test_tokens() -> None:
 def test_signed_token_expires() -> None:
     key = bytes(range(32))
     token = Token(key=key).header(now_s=1000.0)["Authorization"].removeprefix("Bearer ")
-    verify(token, key, 1000.0 + module.TOKEN_LIFE_S - 1)
+    verify_token(token, key, 1000.0 + module.TOKEN_LIFE_S - 1)
     with pytest.raises(BadToken):
-        verify(token, key, 1000.0 + module.TOKEN_LIFE_S + 3600)
+        verify_token(token, key, 1000.0 + module.TOKEN_LIFE_S + 3600)
 
 
 def test_a_token_file_holds_a_key_or_a_token(tmp_path: Path) -> None:
@@ -268,7 +268,7 @@ def test_a_token_file_holds_a_key_or_a_token(tmp_path: Path) -> None:
     write("aaaaaaaa.bbbbbbbb.cccccccc\n")
     assert Token.read(path).header() == {"Authorization": "Bearer aaaaaaaa.bbbbbbbb.cccccccc"}
     write(base64.urlsafe_b64encode(bytes(40)).decode())
-    verify(Token.read(path).header()["Authorization"].removeprefix("Bearer "), bytes(40), time.time())
+    verify_token(Token.read(path).header()["Authorization"].removeprefix("Bearer "), bytes(40), time.time())
     write("no key at all, this")
     with pytest.raises(FileProblem, match="neither a token"):
         Token.read(path)

@@ -38,12 +38,14 @@ def down(status: Chunk, reason: str = "unreachable") -> Log:
 def follow(monkeypatch: pytest.MonkeyPatch, *script: Log, tail: int | None = None) -> tuple[bytes, list[str], str]:
     """Follow a log that responds as scripted and repeats its last entry. Return the output, the warnings and the final problem."""
     responses = itertools.chain(script, itertools.repeat(script[-1], 100))
-    monkeypatch.setattr(logs, "read", lambda _client, _process, _stream, offset, length=None, wait=None: next(responses)(offset, length))
+    monkeypatch.setattr(
+        logs, "read_chunk", lambda _client, _process, _stream, offset, length=None, wait=None: next(responses)(offset, length)
+    )
     output, warnings = bytearray(), []
     reader = Reader(
         Client((), patience_s=DEADLINE_S), Process("driver-1", 1), lambda _, data: output.extend(data), warnings.append, ["stdout"], tail
     )
-    reader.follow(sleep=lambda _: None, clock=itertools.count().__next__)
+    reader.follow_output(sleep=lambda _: None, clock=itertools.count().__next__)
     return bytes(output), warnings, reader.problem
 
 
@@ -88,27 +90,27 @@ def test_the_tail_is_located_when_the_worker_is_reachable(monkeypatch: pytest.Mo
 @pytest.mark.parametrize("deleted", [0, 1])
 def test_last_lines(monkeypatch: pytest.MonkeyPatch, text: bytes, deleted: int) -> None:
     source = log(FAILED, text, min(deleted, len(text)))
-    monkeypatch.setattr(logs, "read", lambda _client, _process, _stream, offset, length: source(offset, length))
+    monkeypatch.setattr(logs, "read_chunk", lambda _client, _process, _stream, offset, length: source(offset, length))
     monkeypatch.setattr(logs, "TAIL_STEP", 3)
     for lines in range(7):
-        offset = logs.last_lines(Client(()), Process("driver-1"), "stdout", lines)
+        offset = logs.find_tail_offset(Client(()), Process("driver-1"), "stdout", lines)
         assert text[offset:] == (b"".join(text[deleted:].splitlines(keepends=True)[-lines:]) if lines else b"")
 
 
 def test_the_wait_for_the_worker_of_a_terminated_driver_is_always_finite(monkeypatch: pytest.MonkeyPatch) -> None:
     responses = iter([replace(FAILED, unavailable="unreachable", message="It is down.")] * 100)
-    monkeypatch.setattr(logs, "read", lambda *_: next(responses))
+    monkeypatch.setattr(logs, "read_chunk", lambda *_: next(responses))
     reader = Reader(Client((), patience_s=math.inf), Process("driver-1", 1), lambda *_: None, lambda _: None, ["stdout"])
-    reader.follow(sleep=lambda _: None, clock=itertools.count().__next__)
+    reader.follow_output(sleep=lambda _: None, clock=itertools.count().__next__)
     assert reader.problem == "It is down."
 
 
 def test_a_worker_restart_that_ends_a_long_poll_is_not_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     quiet = replace(RUNNING, max_wait_s=10)
     script, warnings = [quiet, replace(quiet, unavailable="unreachable"), FAILED], []
-    monkeypatch.setattr(logs, "read", lambda *_: script.pop(0))
+    monkeypatch.setattr(logs, "read_chunk", lambda *_: script.pop(0))
     reader = Reader(Client(()), Process("driver-1", 1), lambda *_: None, warnings.append, ["stdout"])
-    reader.follow(sleep=lambda _: None, clock=lambda: -10.0 * len(script))
+    reader.follow_output(sleep=lambda _: None, clock=lambda: -10.0 * len(script))
     assert not warnings
 
 
@@ -119,7 +121,7 @@ def test_a_quiet_log_is_polled_less_and_less_often(monkeypatch: pytest.MonkeyPat
         waits.extend(wait.seconds for wait in arguments[5:])
         return script.pop(0)
 
-    monkeypatch.setattr(logs, "read", read)
+    monkeypatch.setattr(logs, "read_chunk", read)
     reader = Reader(Client(()), Process("driver-1", 1), lambda *_: None, lambda _: None, ["stdout"])
-    reader.follow(sleep=pauses.append, clock=lambda: 0.0)  # Every response arrives at once, as when too many requests are waiting.
+    reader.follow_output(sleep=pauses.append, clock=lambda: 0.0)  # Every response arrives at once, as when too many requests are waiting.
     assert (waits, pauses) == ([1, 1, 1, 2, 4, 8, 10, 10], [0.25, 0.5, *[1.0] * 6])

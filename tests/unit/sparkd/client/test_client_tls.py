@@ -20,7 +20,7 @@ from sparkd import cli
 from sparkd.client import connections, logs
 from sparkd.client.rest import ClientError, connect, request
 from sparkd.http.security import access
-from sparkd.http.security.auth import Authenticator, BadToken, Identity, Role, verify
+from sparkd.http.security.auth import Authenticator, BadToken, Identity, Role, verify_token
 from sparkd.settings import RestSettings, TlsFiles
 from sparkd.util.tls import client_context
 
@@ -82,7 +82,7 @@ def test_credentials_are_not_sent_without_tls_to_a_secure_master(
     secure: SecureWeb, environ: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     received: list[str | None] = []
-    require_tls = access.require_tls
+    require_tls = access.require_tls_middleware
 
     def recording(*arguments: Any, **options: Any) -> Any:
         inner = require_tls(*arguments, **options)
@@ -94,14 +94,14 @@ def test_credentials_are_not_sent_without_tls_to_a_secure_master(
 
         return middleware
 
-    monkeypatch.setattr(access, "require_tls", recording)
+    monkeypatch.setattr(access, "require_tls_middleware", recording)
     monkeypatch.setattr(connections, "_plain_until", {}, raising=False)
     with Masters(1, open_to_all=False, token_key=KEY, tls=TlsFiles(secure.ca.file, secure.master_key)) as masters:
         assert cli.run(["list", "--masters", masters.text, "--token-file", environ["SPARKD_TOKEN_FILE"]]) == 1
         assert "SPARKD_CA_FILE" in capsys.readouterr().err
         client = connect(f"http://{masters.text}", environ)
         with pytest.raises(ClientError, match="requires TLS"):
-            logs.read(client, logs.Process("driver-1"), "stdout")
+            logs.read_chunk(client, logs.Process("driver-1"), "stdout")
         client.each("/leader")
         assert request(masters.addresses[0], "GET", "/", headers=basic("otto")).status == 400
         with proxy(masters.addresses) as address:
@@ -125,9 +125,9 @@ def test_viewer_token_can_list_but_not_kill(
     token_file.touch(0o600)
     token_file.write_text(token)
     gate = Authenticator(RestSettings(token_key=KEY))
-    assert gate.identify("", {"Authorization": f"Bearer {token.strip()}"}) == Identity("grafana", Role.VIEWER)
+    assert gate.identify_client("", {"Authorization": f"Bearer {token.strip()}"}) == Identity("grafana", Role.VIEWER)
     with pytest.raises(BadToken, match="expired"):
-        verify(token.strip(), KEY, 1e11)
+        verify_token(token.strip(), KEY, 1e11)
     options = ["--masters", masters.text, "--ca-file", environ["SPARKD_CA_FILE"], "--token-file", str(token_file)]
     assert cli.run(["list", *options]) == 0
     assert cli.run(["kill", "driver-1", *options]) == 1

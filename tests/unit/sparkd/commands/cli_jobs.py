@@ -12,7 +12,7 @@ from http_fakes import FakeWorker, report
 from sparkd.core.events import SubmitDriver
 from sparkd.core.values import DriverDescription
 from sparkd.http.server import RunningServers
-from sparkd.processes.logs import LogSlice, read_output
+from sparkd.processes.logs import LogSlice, read_log_at_absolute_offset
 
 Captured = pytest.CaptureFixture[str]
 COMMAND = DriverDescription("command", argv=("true",), memory_mb=512)
@@ -23,7 +23,7 @@ class WorkerWithLogs(FakeWorker):
     directory: Path = Path()
 
     def read_output(self, owner: str, number: int, name: str, offset: int | None, length: int) -> LogSlice:
-        return read_output(self.directory / owner / str(number), name, 0, offset, length)
+        return read_log_at_absolute_offset(self.directory / owner / str(number), name, 0, offset, length)
 
 
 @dataclass

@@ -111,7 +111,7 @@ def test_wait_exit_code_follows_the_final_driver_state(capsys: Captured, monkeyp
         for state, code, seq in (("FINISHED", 0, 1), ("FAILED", 1, 2)):
 
             def end(_: float, state: str = state, seq: int = seq) -> None:
-                driver = next(iter(masters[0].core.json_state()["activedrivers"]))["id"]  # type: ignore[call-overload]
+                driver = next(iter(masters[0].core.state_as_spark_json()["activedrivers"]))["id"]  # type: ignore[call-overload]
                 masters[0].handle(report(driver, state, seq, exit_code=seq - 1))
 
             monkeypatch.setattr(
@@ -187,7 +187,7 @@ def test_unconfigured_user_gets_a_hint_without_waiting(tmp_path: Path, capsys: C
     def closed(path: Path) -> bytes:
         raise FileProblem(f"{path} cannot be read: Permission denied")
 
-    monkeypatch.setattr(client, "private_text", closed)
+    monkeypatch.setattr(client, "read_private_text", closed)
     monkeypatch.setattr(os, "access", lambda *_: False)
     assert cli.run(["list", "--token-file", str(key)]) == 2
     assert "Permission denied; " in (message := capsys.readouterr().err)
@@ -274,7 +274,7 @@ def test_client_commands_do_not_import_server_libraries() -> None:
 
 
 def test_reading_configuration_imports_no_server() -> None:
-    code = "import sys; from sparkd.config import loader; loader.load_master(['-h', '127.0.0.1'], {}); "
+    code = "import sys; from sparkd.config import loader; loader.load_master_settings(['-h', '127.0.0.1'], {}); "
     code += "print([name for name in ('asyncio', 'aiohttp', 'kazoo', 'jinja2', 'http.client') if name in sys.modules])"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, timeout=60)
     assert done.stdout.strip() == "[]"

@@ -19,7 +19,7 @@ from sparkd.commands import drain
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.values import DriverDescription
 from sparkd.processes import drain_file
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.files import State, save_state
 
 Captured = pytest.CaptureFixture[str]
@@ -31,8 +31,8 @@ def no_polling_delay(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: Captured) -> None:
-    layout = where(tmp_path)
-    layout.make()
+    layout = find_layout(tmp_path)
+    layout.create_directories()
     save_state(layout, State(WORKER.id))
     with Masters(1) as masters:
         masters[0].handle(WorkerRegistered(WORKER))
@@ -54,18 +54,18 @@ def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: C
 
 
 def test_undo_fails_unless_the_worker_is_in_service(tmp_path: Path, capsys: Captured) -> None:
-    layout = where(tmp_path)
-    layout.make()
+    layout = find_layout(tmp_path)
+    layout.create_directories()
     save_state(layout, State(WORKER.id))
     with Masters(1) as masters:
         undo = ["drain", "--undo", "--masters", masters.text, "--work-dir", str(tmp_path)]
         assert cli.run(undo) == 1 and "systemctl start spark-worker" in capsys.readouterr().err
         masters[0].handle(WorkerRegistered(dataclasses.replace(WORKER, decommissioned=True)))
         assert cli.run(undo) == 1 and "is still decommissioned" in capsys.readouterr().err
-        assert drain_file.take_resume_request(layout)
+        assert drain_file.consume_resume_request(layout)
         assert cli.run(["explain", WORKER.id, "--masters", masters.text]) == 0 and "sparkd drain --undo" in capsys.readouterr().out
         masters[0].handle(WorkerRegistered(WORKER))
-        assert cli.run(undo) == 0 and not drain_file.take_resume_request(layout)
+        assert cli.run(undo) == 0 and not drain_file.consume_resume_request(layout)
 
 
 def test_unused_work_directory_is_a_usage_error(tmp_path: Path, capsys: Captured) -> None:
@@ -76,7 +76,7 @@ def test_unused_work_directory_is_a_usage_error(tmp_path: Path, capsys: Captured
 def test_processes_are_grouped_by_application_and_driver() -> None:
     worker = {"state": "ALIVE", "running": ["app-1/0", "app-1/3", "driver-1/2", "gone/1"]}
     apps, drivers = [{"id": "app-1", "name": "count"}], [{"id": "driver-1", "name": "", "mainclass": "Main", "supervise": False}]
-    found = drain.worker_status("w", worker, apps, drivers, lambda _: False)
+    found = drain.build_worker_status("w", worker, apps, drivers, lambda _: False)
     assert found["executors"] == [
         {"application": "app-1", "name": "count", "count": 2, "leaves": False},
         {"application": "gone", "name": "", "count": 1, "leaves": None},
@@ -84,7 +84,7 @@ def test_processes_are_grouped_by_application_and_driver() -> None:
     assert found["drivers"] == [{"id": "driver-1", "name": "Main", "supervise": False}]
     output = drain.format_status(found)
     assert output[0] == "w is ALIVE and still runs:" and "2 executor(s) of app-1 (count): will run until the application ends" in output[1]
-    assert drain.format_status(drain.worker_status("w", {}, [], [], lambda _: None)) == [
+    assert drain.format_status(drain.build_worker_status("w", {}, [], [], lambda _: None)) == [
         "w is not registered with the leader and has no running processes."
     ]
 
@@ -115,13 +115,13 @@ def page() -> Iterator[tuple[int, dict[str, Any]]]:
 def test_decommission_setting_is_read_from_the_application_ui(page: tuple[int, dict[str, Any]]) -> None:
     port, answers = page
     application = {"id": "app-1", "address": "127.0.0.1:7", "webuiaddress": f"http://127.0.0.1:{port}"}
-    assert drain.decommission_enabled(application) is None  # The response is not in Spark's format.
+    assert drain.query_decommission_enabled(application) is None  # The response is not in Spark's format.
     for output, expected in (
         ([], False),
         ([["spark.decommission.enabled", "true"]], True),
         ([["spark.decommission.enabled", "no"]], False),
     ):
         answers["/api/v1/applications/app-1/environment"] = {"sparkProperties": output}
-        assert drain.decommission_enabled(application) is expected
+        assert drain.query_decommission_enabled(application) is expected
     for odd in ({"webuiaddress": ""}, {"address": "other:7"}, {"webuiaddress": "file:///etc/passwd"}, {"webuiaddress": "http://[x"}):
-        assert drain.decommission_enabled(application | odd) is None  # Only the driver's own host may be queried.
+        assert drain.query_decommission_enabled(application | odd) is None  # Only the driver's own host may be queried.

@@ -24,7 +24,7 @@ from sparkd.commands.progress import Progress
 from sparkd.core.events import RegisterApplication, SubmitDriver, Tick, WorkerDisconnected, WorkerRegistered
 from sparkd.core.values import ApplicationDescription, Now, ResourceProfile
 from sparkd.http import log_relay
-from sparkd.http.server import start_worker
+from sparkd.http.server import start_worker_server
 
 #: A long poll of this length fails its test, unless an event ends it.
 LONG_S = 600
@@ -36,7 +36,7 @@ def harness(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Harness
     monkeypatch.setattr(log_relay, "CHECK_S", 0.02)
     with Masters(1, max_connections=3) as masters:
         monkeypatch.setenv("SPARKD_MASTERS", masters.text)
-        worker = masters.run(start_worker(WorkerWithLogs(directory=tmp_path)))
+        worker = masters.run(start_worker_server(WorkerWithLogs(directory=tmp_path)))
         masters.running.append(worker)
         masters[0].handle(WorkerRegistered(replace(WORKER, web_ui=f"http://127.0.0.1:{worker.web_port}")))
         yield Harness(masters, worker, tmp_path)
@@ -45,7 +45,7 @@ def harness(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Harness
 def long_poll(driver_id: str, state: str = "RUNNING") -> logs.Chunk:
     client = connect("", os.environ, patience_s=0)
     client.driver(driver_id)
-    return logs.read(client, logs.Process(driver_id), "stdout", 0, None, logs.Wait(LONG_S, state, {"stdout": 0, "stderr": 0}))
+    return logs.read_chunk(client, logs.Process(driver_id), "stdout", 0, None, logs.Wait(LONG_S, state, {"stdout": 0, "stderr": 0}))
 
 
 @pytest.mark.parametrize("event", ["stdout", "stderr", "exit", "standby"])
@@ -82,7 +82,7 @@ def test_the_output_of_a_lost_attempt_that_finishes_is_complete(harness: Harness
     driver_id = master.handle(SubmitDriver(0, replace(COMMAND, supervise=True))).id
     harness.write(f"{driver_id}/1", "start ")
     master.handle(WorkerDisconnected(WORKER.id))
-    master.core.handle(Tick(), Now(master.core.last_event_ms + 100_000, (master.core.next_deadline() or 0) + 100))
+    master.core.handle_event(Tick(), Now(master.core.last_event_ms + 100_000, (master.core.next_deadline() or 0) + 100))
     assert master.core.drivers[driver_id].attempt == 2
 
     def worker_returns(_: float) -> None:
@@ -90,7 +90,7 @@ def test_the_output_of_a_lost_attempt_that_finishes_is_complete(harness: Harness
         master.handle(WorkerRegistered(info, (report(driver_id, "FINISHED", 1, exit_code=0).report,)))
 
     reader = logs.Reader(connect("", os.environ), logs.Process(driver_id, 1), lambda _, data: output.extend(data), warnings.append)
-    reader.follow(sleep=worker_returns)
+    reader.follow_output(sleep=worker_returns)
     assert (output, warnings, reader.problem) == (b"start RESULT=42", [], "")
 
 
@@ -177,13 +177,13 @@ def test_the_size_that_the_program_sets_takes_precedence(
     assert cli.run(["submit", "--py", "file:/a.py", "--memory", "512m", "--executor-memory", submitted]) == 0
     driver_id = capsys.readouterr().out.strip()
     progress = Progress(connect("", os.environ), driver_id, lines.append, lambda: now_s)
-    progress.show_state("RUNNING")
-    progress.poll()
+    progress.report_state_change("RUNNING")
+    progress.poll_driver_if_due()
     profile = ResourceProfile(0, memory_mb=memory_mb)
     master.handle(RegisterApplication(0, ApplicationDescription("app", address="127.0.0.1:2", driver_id=driver_id, profile=profile)))
     for _ in range(2):
         now_s += 60
-        progress.poll()
+        progress.poll_driver_if_due()
     first_lines = [line for line in lines[1:] if not line.startswith("  ")]
     assert ["No worker is large enough" in line for line in first_lines] == [True] * warned
     assert cli.run(["explain", driver_id]) == 0
@@ -195,9 +195,9 @@ def test_following_explains_an_unknown_driver_once() -> None:
     lines, now_s = [], 0.0
     client = SimpleNamespace(explain=lambda _: ["Driver d is UNKNOWN: attempt 1 was assigned to w.", "The worker is not responding."])
     progress = Progress(client, "d", lines.append, lambda: now_s)
-    progress.show_state("UNKNOWN")
+    progress.report_state_change("UNKNOWN")
     for _ in range(3):
-        progress.poll()
+        progress.poll_driver_if_due()
         now_s += 60
     assert lines == ["d UNKNOWN", "sparkd submit: Driver d is UNKNOWN: attempt 1 was assigned to w. The worker is not responding."]
 

@@ -49,7 +49,7 @@ def test_help_takes_a_command(name: str, capsys: Captured) -> None:
 
 def test_help_for_an_unknown_command_lists_the_commands(capsys: Captured) -> None:
     assert cli.run(["help", "sumbit"]) == 0
-    assert capsys.readouterr() == (f"{cli.usage()}\n", "sparkd: unknown command 'sumbit'; did you mean `sparkd submit`?\n")
+    assert capsys.readouterr() == (f"{cli.format_usage()}\n", "sparkd: unknown command 'sumbit'; did you mean `sparkd submit`?\n")
 
 
 @pytest.mark.parametrize(

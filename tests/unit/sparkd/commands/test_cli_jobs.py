@@ -28,10 +28,10 @@ from sparkd.client.rest import connect, request
 from sparkd.commands.progress import Progress
 from sparkd.core.cluster import Cluster
 from sparkd.core.events import RegisterApplication, SubmitDriver, WorkerRegistered
-from sparkd.core.submitter import submitter
+from sparkd.core.submitter import describe_submitter
 from sparkd.core.values import ApplicationDescription, Policy, Queue
 from sparkd.http import log_relay
-from sparkd.http.server import start_worker
+from sparkd.http.server import start_worker_server
 
 SPARK_REQUEST = {"action": "CreateSubmissionRequest", "clientSparkVersion": "4.3.0", "appResource": "a.jar", "mainClass": "Main"}
 
@@ -41,7 +41,7 @@ def harness(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Harness
     with Masters(1) as masters:
         monkeypatch.setenv("SPARKD_MASTERS", masters.text)
         masters[0].core = Cluster(Policy(queues=(Queue("etl", 50),)))
-        worker = masters.run(start_worker(WorkerWithLogs(directory=tmp_path)))
+        worker = masters.run(start_worker_server(WorkerWithLogs(directory=tmp_path)))
         masters.running.append(worker)
         masters[0].handle(WorkerRegistered(replace(WORKER, web_ui=f"http://127.0.0.1:{worker.web_port}")))
         yield Harness(masters, worker, tmp_path)
@@ -167,14 +167,14 @@ def test_a_core_limit_below_one_executor_is_reported(harness: Harness, capsys: C
 
 
 def test_a_long_claim_cannot_hide_the_mark() -> None:
-    assert submitter("", "a\n" + "b" * 5000, "h") == "a?" + "b" * 62 + "... (unverified, from h)"
+    assert describe_submitter("", "a\n" + "b" * 5000, "h") == "a?" + "b" * 62 + "... (unverified, from h)"
 
 
 async def test_a_secure_cluster_records_authenticated_names_and_relays_logs_to_viewers(tmp_path: Path) -> None:
     secure = SecureWeb(tmp_path)
     master = FakeMaster(settings=secure.master())
     async with serving(master, secure.context()) as client:
-        worker = await start_worker(WorkerWithLogs(secure.worker(), directory=tmp_path))
+        worker = await start_worker_server(WorkerWithLogs(secure.worker(), directory=tmp_path))
         master.handle(WorkerRegistered(replace(WORKER, web_ui=f"https://127.0.0.1:{worker.web_port}")))
         own = {"description": {"kind": "command", "argv": ["true"]}}
         spark = {**SPARK_REQUEST, "sparkProperties": {}, "environmentVariables": {"SPARK_USER": "root"}}
@@ -189,7 +189,7 @@ async def test_a_secure_cluster_records_authenticated_names_and_relays_logs_to_v
         path = f"/sparkd/v1/logs/{drivers[0].id}?stream=stderr"
         assert (await client.rest(path)).status == 401
         assert (await client.rest(path, headers=basic("vera"))).json["data"] == "YWJj"
-        assert await log_relay.stderr_tail(master, drivers[0]) == log_relay.Tail("abc")
+        assert await log_relay.fetch_stderr_tail(master, drivers[0]) == log_relay.Tail("abc")
         await worker.close()
 
 
@@ -235,20 +235,20 @@ def test_the_reason_for_waiting_is_reported_when_it_changes(harness: Harness) ->
     master.core = Cluster(Policy(max_drivers=1))
     driver_id = master.handle(SubmitDriver(0, replace(COMMAND, cores=99))).id
     progress = Progress(connect("", os.environ), driver_id, lines.append, lambda: now_s)
-    progress.show_state("SUBMITTED")
-    progress.poll()
+    progress.report_state_change("SUBMITTED")
+    progress.poll_driver_if_due()
     assert lines == [f"{driver_id} SUBMITTED"]
     for cores in (4, 5):
         master.handle(WorkerRegistered(replace(WORKER, id=f"worker-{cores}", port=cores, cores=cores)))
         now_s += 60
-        progress.poll()
+        progress.poll_driver_if_due()
     (reason,) = "".join(lines).split("sparkd submit: ")[1:]
     lines.clear()
     assert "No worker is large enough" in reason and " -> " not in reason
     master.handle(SubmitDriver(0, COMMAND))
     master.handle(WorkerRegistered(replace(WORKER, id="worker-99", port=99, cores=99)))
     now_s += 60
-    progress.poll()
+    progress.poll_driver_if_due()
     assert "spark.deploy.maxDrivers" in "".join(lines)
 
 
@@ -258,16 +258,16 @@ def test_restarts_and_the_last_exit_code_are_reported(harness: Harness, capsys: 
     progress = Progress(connect("", os.environ), driver_id, lines.append, itertools.count().__next__)
     for runs, code in ((1, None), (1, 3), (2, None), (2, -9), (3, None)):
         master.handle(report(driver_id, "RUNNING", 0, runs=runs, exit_code=code))
-        progress.poll()
+        progress.poll_driver_if_due()
     assert lines == [f"{driver_id} was restarted (run {run}, last exit code {code})" for run, code in ((2, 3), (3, 137))]
     assert cli.run(["status", driver_id]) == 0
     assert re.findall(r"(\w*exit_code) +(\d+)", capsys.readouterr().out) == [("last_exit_code", "137")]
     assert cli.run(["explain", driver_id]) == 0 and "last run exited with code 137" in capsys.readouterr().out
     with urllib.request.urlopen(f"http://127.0.0.1:{harness.masters.running[0].web_port}/driver/?driverId={driver_id}") as page:
         assert b"Last Exit Code" in page.read()
-    progress.show_state("RUNNING")
+    progress.report_state_change("RUNNING")
     master.handle(report(driver_id, "FINISHED", 1, runs=4, exit_code=0))
-    progress.show_state("FINISHED")
+    progress.report_state_change("FINISHED")
     assert lines[-2:] == [f"{driver_id} was restarted (run 4)", f"{driver_id} FINISHED"]
 
 
@@ -326,7 +326,7 @@ def test_a_submission_that_may_be_stored_is_not_cancelled(harness: Harness, monk
 )
 def test_list_and_kill_select_by_user_state_and_queue(harness: Harness, capsys: Captured, filters: str, expected) -> None:
     master = harness.masters[0]
-    jobs = [{"submitted_by": submitter("", "ada", "host")}, {"owner": "ada", "queue": "etl"}, {"owner": "bob", "queue": "etl"}]
+    jobs = [{"submitted_by": describe_submitter("", "ada", "host")}, {"owner": "ada", "queue": "etl"}, {"owner": "bob", "queue": "etl"}]
     ids = [master.handle(SubmitDriver(0, replace(COMMAND, cores=WORKER.cores, **job))).id for job in jobs]
     master.handle(RegisterApplication(0, ApplicationDescription("app", user="ada", address="127.0.0.1:2")))
     selected = [[*ids, *master.core.applications][index] for index in expected]

@@ -13,7 +13,7 @@ from sparkd.coordination.counter import Counter
 from sparkd.core.values import Epoch
 from sparkd.localcluster.spec import free_ports
 from sparkd.processes import files
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.runs import Run, ShimSpec
 
 Captured = pytest.CaptureFixture[str]
@@ -38,17 +38,17 @@ def test_carry_keeps_the_cluster_id_and_continues_the_epoch(tmp_path: Path, caps
     assert shown(old, capsys) == {"mode": "NONE", "cluster_id": "", "number": 0, "led": False}
     assert not (tmp_path / "state").exists()
     counter = Counter(tmp_path / "state")
-    counter.prepare()
-    assert counter.lock.acquire()
-    epoch = [counter.advance() for _ in range(3)][-1]
+    counter.create_directory()
+    assert counter.lock.try_acquire_lock()
+    epoch = [counter.increment_epoch() for _ in range(3)][-1]
     assert shown(old, capsys) == {"mode": "NONE", "cluster_id": epoch.cluster_id, "number": 3, "led": True}
-    counter.lock.release()
+    counter.lock.release_lock()
     assert cli.run(["epoch", "carry", "--cluster-id", epoch.cluster_id, "--above", "3", *new]) == 0
     assert "new epochs start above 3" in capsys.readouterr().out
     moved = Counter(tmp_path / "recovery")
-    assert moved.lock.acquire()
-    assert moved.advance() == Epoch(epoch.cluster_id, 4)
-    moved.lock.release()
+    assert moved.lock.try_acquire_lock()
+    assert moved.increment_epoch() == Epoch(epoch.cluster_id, 4)
+    moved.lock.release_lock()
 
 
 def test_carry_rejects_invalid_or_unsafe_requests(tmp_path: Path, capsys: Captured) -> None:
@@ -63,10 +63,10 @@ def test_carry_rejects_invalid_or_unsafe_requests(tmp_path: Path, capsys: Captur
     assert cli.run(["epoch", "carry", *argv, "--above", "5", "--cluster-id", "b"]) == 0
     assert shown(argv, capsys)["number"] == 9  # The epoch number never decreases.
     counter = Counter(tmp_path / "state")
-    assert counter.lock.acquire()
+    assert counter.lock.try_acquire_lock()
     assert cli.run([*carry, "--cluster-id", "b"]) == 1
     assert "stop all masters first" in capsys.readouterr().err
-    counter.lock.release()
+    counter.lock.release_lock()
 
 
 def test_unreachable_zookeeper_is_reported(tmp_path: Path, capsys: Captured) -> None:
@@ -76,26 +76,26 @@ def test_unreachable_zookeeper_is_reported(tmp_path: Path, capsys: Captured) -> 
 
 
 def _worker_dir(root: Path) -> files.Layout:
-    layout = where(root)
-    layout.make()
+    layout = find_layout(root)
+    layout.create_directories()
     files.save_state(layout, files.State("worker-1", Epoch("c1", 7)))
     return layout
 
 
 def test_reset_clears_the_worker_state_and_keeps_logs(tmp_path: Path, capsys: Captured) -> None:
     layout = _worker_dir(tmp_path / "work")
-    layout.process("driver-1", 1).mkdir(parents=True)
-    (layout.process("driver-1", 1) / "stdout").write_text("kept")
-    (layout.runs / "driver-1" / "d1").mkdir(parents=True)
-    (layout.runs / "driver-1" / "d1" / "launch.json").write_text("secret")
+    layout.process_work_dir("driver-1", 1).mkdir(parents=True)
+    (layout.process_work_dir("driver-1", 1) / "stdout").write_text("kept")
+    (layout.runs_dir / "driver-1" / "d1").mkdir(parents=True)
+    (layout.runs_dir / "driver-1" / "d1" / "launch.json").write_text("secret")
     lock = files.Lock(layout)
     argv = ["reset-worker", "--work-dir", str(tmp_path / "work")]
     assert cli.run(argv) == 1
     assert "stop it first" in capsys.readouterr().err
-    lock.release()
+    lock.release_lock()
     assert cli.run(argv) == 0
     assert files.load_state(layout) is None
-    assert (layout.process("driver-1", 1) / "stdout").read_text() == "kept"
+    assert (layout.process_work_dir("driver-1", 1) / "stdout").read_text() == "kept"
     assert not list((tmp_path / "work").rglob("launch.json"))
     assert cli.run(argv) == 2
     assert "no worker has used this directory" in capsys.readouterr().err
@@ -103,7 +103,7 @@ def test_reset_clears_the_worker_state_and_keeps_logs(tmp_path: Path, capsys: Ca
 
 def test_reset_fails_while_processes_run_unless_end_is_passed(tmp_path: Path, capsys: Captured) -> None:
     layout = _worker_dir(tmp_path / "work")
-    directory, control = layout.process("driver-1", 1), layout.runs / "driver-1" / "d1" / "1"
+    directory, control = layout.process_work_dir("driver-1", 1), layout.runs_dir / "driver-1" / "d1" / "1"
     directory.mkdir(parents=True)
     control.mkdir(parents=True)
     run = Run(control)

@@ -13,8 +13,8 @@ from cli_jobs import Captured
 from terminals import Terminal, open_terminal
 
 from sparkd.commands.logs import write_output
-from sparkd.commands.progress import split_message
-from sparkd.commands.progress_display import ProgressDisplay, closing_line
+from sparkd.commands.progress import split_long_message
+from sparkd.commands.progress_display import ProgressDisplay, format_duration_and_peak_memory
 from sparkd.commands.status_line import StatusLine
 
 
@@ -45,10 +45,10 @@ def on_terminal(term: str = "xterm") -> Iterator[tuple[Terminal, StatusLine]]:
 
 def test_the_line_stays_below_output_and_messages() -> None:
     with on_terminal() as (terminal, line):
-        with line.active():
+        with line.erase_before_messages():
             line.draw("1/4")
             for data, screen in ((b"un", ["un"]), (b"finished\n", ["unfinished", "2/4"])):
-                line.before_output("stdout", data)
+                line.prepare_for_output("stdout", data)
                 write_output("stdout", data)
                 line.draw("2/4")
                 assert terminal.screen() == screen
@@ -74,9 +74,9 @@ def test_only_a_capable_terminal_gets_an_updating_line(term: str, screen: list[s
         for second in range(4):
             leader.now_s = second
             leader.summary = f"{second}/4"
-            display.update(running=True)
+            display.update_progress(running=True)
         assert (terminal.screen(), leader.requests) == (screen, requests)
-        display.update(running=False)
+        display.update_progress(running=False)
         assert terminal.screen()[-1] == ""
 
 
@@ -85,9 +85,9 @@ def test_the_progress_does_not_erase_what_tee_has_copied_to_the_terminal() -> No
     read_end, write_end = os.pipe()
     with on_terminal() as (terminal, _), os.fdopen(read_end), os.fdopen(write_end, "w") as pipe, contextlib.redirect_stdout(pipe):
         display = ProgressDisplay(leader, "d", StatusLine(), lambda: leader.now_s)
-        display.update(running=True)
+        display.update_progress(running=True)
         os.write(terminal.device, b"unfinished")
-        display.update(running=False)
+        display.update_progress(running=False)
         assert terminal.screen() == ["d progress: 1/4", "unfinished"]
 
 
@@ -117,8 +117,8 @@ def test_a_pipe_gets_a_line_after_30_seconds_and_a_change_and_never_inside_a_lin
     ):
         leader.now_s = now_s
         leader.summary = summary
-        line.before_output("stderr", output)
-        display.update(running=True)
+        line.prepare_for_output("stderr", output)
+        display.update_progress(running=True)
         assert capsys.readouterr() == ("", f"d progress: {summary}\n" if printed else "")
 
 
@@ -127,23 +127,23 @@ def test_a_pipe_gets_only_a_repeated_problem(capsys: Captured) -> None:
     display = ProgressDisplay(leader, "d", StatusLine(), lambda: leader.now_s)
     for expected in ("", "d progress: stages unknown\n"):
         leader.now_s += 10
-        display.update(running=True)
+        display.update_progress(running=True)
         assert capsys.readouterr().err == expected
 
 
 def test_the_closing_line_has_only_measured_peaks() -> None:
     row = {"id": "d", "submitted_ms": 1000, "ended_ms": 66_000, "memory": 1408, "usage": None}
-    assert closing_line(row) == "d took 1 min 5 s."
+    assert format_duration_and_peak_memory(row) == "d took 1 min 5 s."
     row |= {"usage": {"peak_memory_mb": 600}, "last_application": {"usage": {"peak_memory_mb": 900}}}
-    assert closing_line(row) == "d took 1 min 5 s. Peak memory: driver 600 of 1408 MiB, executor 900 MiB."
+    assert format_duration_and_peak_memory(row) == "d took 1 min 5 s. Peak memory: driver 600 of 1408 MiB, executor 900 MiB."
     row["last_application"]["executor_limit_mb"] = 2048
-    assert closing_line(row).endswith(", executor 900 of 2048 MiB.")
+    assert format_duration_and_peak_memory(row).endswith(", executor 900 of 2048 MiB.")
 
 
 def test_a_long_message_has_a_line_for_each_sentence_and_item() -> None:
     holder = "app-20260101000000-0001 (notebook.py) with 5 core(s) and 12285 MiB"
     message = f"Driver d is SUBMITTED. The holders are {holder}; {holder}."
-    assert split_message(message, 0) == ["Driver d is SUBMITTED.", f"  The holders are {holder};", f"  {holder}."]
-    narrow = split_message(message, 40)
+    assert split_long_message(message, 0) == ["Driver d is SUBMITTED.", f"  The holders are {holder};", f"  {holder}."]
+    narrow = split_long_message(message, 40)
     assert max(map(len, narrow)) <= 40
     assert " ".join(narrow).split() == message.split()

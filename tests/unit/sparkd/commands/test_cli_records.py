@@ -32,19 +32,21 @@ class Store:
     def hold(self, *others: Write, **drivers: str) -> str:
         """Run one leader term that stores `others` and drivers with the given states, and return the cluster id."""
         counter = Counter(self.path)
-        counter.prepare()
-        assert counter.lock.acquire()
-        epoch = counter.advance()
+        counter.create_directory()
+        assert counter.lock.try_acquire_lock()
+        epoch = counter.increment_epoch()
         directory = RecoveryDirectory(self.path, epoch.number)
-        directory.load()
+        directory.load_records()
         known = RecordIndex()
-        directory.append(known.encode([*others, *(Write("driver", name, {"state": state}) for name, state in drivers.items())]), "r")
-        directory.end()
-        counter.lock.release()
+        directory.append_to_journal(
+            known.encode_writes([*others, *(Write("driver", name, {"state": state}) for name, state in drivers.items())]), "r"
+        )
+        directory.close_journal()
+        counter.lock.release_lock()
         return epoch.cluster_id
 
     def records(self) -> dict[str, Record]:
-        found = RecoveryDirectory(self.path, 99).load().records
+        found = RecoveryDirectory(self.path, 99).load_records().records
         return {one.id: one.record for one in found}
 
     def run(self, what: str, file: Path, *more: str) -> int:
@@ -69,9 +71,9 @@ def test_export_and_import_round_trip(tmp_path: Path, capsys: Captured) -> None:
     found = new.records()
     assert [found[name]["state"] for name in ("waits", "runs", "done")] == ["UNKNOWN", "UNKNOWN", "FINISHED"]
     counter = Counter(new.path)
-    assert counter.lock.acquire()
-    epoch = counter.advance()
-    counter.lock.release()
+    assert counter.lock.try_acquire_lock()
+    epoch = counter.increment_epoch()
+    counter.lock.release_lock()
     assert epoch.cluster_id == cluster_id
     assert epoch.number > 1 << 32
 
@@ -87,8 +89,8 @@ def test_untouched_keeps_queued_drivers_queued(tmp_path: Path) -> None:
 def test_only_the_named_applications_do_not_block_the_check() -> None:
     application = records.encode("application", "app", 1, {"state": "RUNNING", "description": {"name": "Connect"}})
     store = backup.Backup("new", 1, 0, False, "FILESYSTEM", {("application", "app"): application})
-    assert backup.blockers(store, "old", ["other"]) == ["app"]
-    assert backup.blockers(store, "old", ["Connect"]) == []
+    assert backup.find_restore_blockers(store, "old", ["other"]) == ["app"]
+    assert backup.find_restore_blockers(store, "old", ["Connect"]) == []
 
 
 @pytest.mark.parametrize(("state", "options"), [("RUNNING", ["--check"]), ("FINISHED", [])], ids=["plan", "import"])
@@ -121,12 +123,12 @@ def test_import_does_not_overwrite_an_active_cluster(tmp_path: Path, capsys: Cap
     (kept,) = (tmp_path / "wrong" / "state").glob("replaced-*.json")
     assert "past" in kept.read_text()
     held = Counter(wrong.path)
-    assert held.lock.acquire()
+    assert held.lock.try_acquire_lock()
     assert wrong.run("import", file) == 1
     assert "stop all masters first" in capsys.readouterr().err
     assert wrong.run("import", file, "--check") == 0, "--check is allowed while a leader is active"
     assert "stop all masters before the import" in capsys.readouterr().out
-    held.lock.release()
+    held.lock.release_lock()
 
 
 @pytest.mark.parametrize(
@@ -167,10 +169,10 @@ def test_export_fails_for_an_empty_store_or_invalid_options(tmp_path: Path, caps
 def test_epoch_floor_rejects_an_implausible_clock(tmp_path: Path) -> None:
     """The floor exceeds every epoch that could have started since the backup, and it has an upper limit."""
     made = backup.Backup("c", 5, 10_000, led=False, mode="ZOOKEEPER", raws={})
-    assert backup.floor(made, 9_000) > 5
-    assert backup.floor(made, 12_000) >= 5 + 2 * backup.EPOCH_GROWTH_PER_S
+    assert backup.min_epoch_after_restore(made, 9_000) > 5
+    assert backup.min_epoch_after_restore(made, 12_000) >= 5 + 2 * backup.EPOCH_GROWTH_PER_S
     with pytest.raises(backup.BadBackup, match="clock"):
-        backup.floor(made, 10**14)
+        backup.min_epoch_after_restore(made, 10**14)
     assert json.loads(backup.encode(made))["cluster_id"] == "c"
 
 

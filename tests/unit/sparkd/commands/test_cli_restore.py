@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from sparkd import cli
-from sparkd.config.loader import load_recovery
+from sparkd.config.loader import load_recovery_settings
 from sparkd.coordination import backup, backup_io
 from sparkd.coordination.batch import RecordIndex
 from sparkd.coordination.counter import Counter
@@ -17,7 +17,7 @@ from sparkd.coordination.filesystem.directory import RecoveryDirectory
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch, Record
 from sparkd.processes import drain_file, files
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 
 Captured = pytest.CaptureFixture[str]
 IDLE_WORKER = Write("worker", "worker-1", {"state": "ALIVE"})
@@ -39,15 +39,15 @@ class Store:
     def lead(self, *writes: Write) -> Epoch:
         """Run one leader term that commits the writes, and return its epoch."""
         counter = Counter(self.directory)
-        counter.prepare()
-        assert counter.lock.acquire()
-        epoch = counter.advance()
+        counter.create_directory()
+        assert counter.lock.try_acquire_lock()
+        epoch = counter.increment_epoch()
         directory = RecoveryDirectory(self.directory, epoch.number)
-        directory.load()
+        directory.load_records()
         if writes:
-            directory.append(RecordIndex().encode(writes), f"term-{epoch.number}")
-        directory.end()
-        counter.lock.release()
+            directory.append_to_journal(RecordIndex().encode_writes(writes), f"term-{epoch.number}")
+        directory.close_journal()
+        counter.lock.release_lock()
         return epoch
 
     def export(self) -> Path:
@@ -58,8 +58,8 @@ class Store:
         return cli.run(["records", "import", str(file), *options, "--properties-file", str(self.properties)])
 
     def records(self) -> dict[str, Record]:
-        found = backup_io.read(load_recovery(["--properties-file", str(self.properties)], {}))
-        return {record.id: record.record for record in found.records()}
+        found = backup_io.read_backup_from_store(load_recovery_settings(["--properties-file", str(self.properties)], {}))
+        return {record.id: record.record for record in found.decoded_records()}
 
 
 def test_idle_workers_of_a_rebuilt_cluster_do_not_block_the_import(tmp_path: Path) -> None:
@@ -114,14 +114,14 @@ def test_resume_does_not_accept_an_interrupted_import(tmp_path: Path, monkeypatc
     old, moved = Store(tmp_path / "old", COUNTERS, *drivers), Store(tmp_path / "moved")
     carry = ["epoch", "carry", "--cluster-id", old.cluster_id, "--above", "1", "--replace"]
     assert cli.run([*carry, "--properties-file", str(moved.properties)]) == 0
-    file, append = old.export(), RecoveryDirectory.append
+    file, append = old.export(), RecoveryDirectory.append_to_journal
 
     def append_then_fail(*arguments: Any) -> None:
         append(*arguments)
         raise OSError("disk failure")
 
     with monkeypatch.context() as patch:
-        patch.setattr(RecoveryDirectory, "append", append_then_fail)
+        patch.setattr(RecoveryDirectory, "append_to_journal", append_then_fail)
         assert moved.restore(file) == 1
     capsys.readouterr()
     moved.restore(file, "--resume")
@@ -160,8 +160,8 @@ def test_the_epoch_of_a_restored_cluster_can_be_carried_to_another_store(tmp_pat
 
 
 def used_work_dir(path: Path) -> files.Layout:
-    layout = where(path)
-    layout.make()
+    layout = find_layout(path)
+    layout.create_directories()
     files.save_state(layout, files.State("worker-1", Epoch("c1", 7)))
     return layout
 
@@ -175,12 +175,12 @@ def test_check_reports_the_cluster_and_the_processes_of_a_running_worker(tmp_pat
     assert inspect(tmp_path / "work", capsys) == {"cluster_id": "", "epoch": 0, "running": []}
     assert not list(tmp_path.iterdir())
     layout = used_work_dir(tmp_path / "work")
-    (layout.runs / "driver-finished" / "d1").mkdir(parents=True)
+    (layout.runs_dir / "driver-finished" / "d1").mkdir(parents=True)
     # A process that is still being prepared has a launch spec but no shim yet.
-    files.write_private(layout.runs / "driver-1" / "d1" / "launch.json", {})
+    files.write_private_json(layout.runs_dir / "driver-1" / "d1" / "launch.json", {})
     lock = files.Lock(layout)
     assert inspect(layout.root, capsys) == {"cluster_id": "c1", "epoch": 7, "running": ["driver-1"]}
-    lock.release()
+    lock.release_lock()
     assert files.load_state(layout) is not None
 
 
@@ -188,8 +188,8 @@ def test_a_drained_worker_stays_drained_after_a_reset(tmp_path: Path) -> None:
     layout = used_work_dir(tmp_path / "work")
     drain_file.write_mode(layout, "out")
     assert cli.run(["reset-worker", "--work-dir", str(layout.root)]) == 0
-    assert files.load_state(where(layout.root)) is None
-    assert drain_file.read_mode(where(layout.root)) == "out"
+    assert files.load_state(find_layout(layout.root)) is None
+    assert drain_file.read_mode(find_layout(layout.root)) == "out"
 
 
 @pytest.mark.parametrize("options", [["--check"], ["--untouched"]])

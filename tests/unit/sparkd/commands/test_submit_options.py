@@ -4,14 +4,14 @@ import pytest
 
 from sparkd.client.submit_defaults import Properties
 from sparkd.commands.submit import parser as submit_parser
-from sparkd.commands.submit.description import describe_driver
+from sparkd.commands.submit.description import build_driver_description
 from sparkd.commands.submit.files import JobFiles
 from sparkd.commands.submit.options import PROPERTY_OPTIONS
 
 
 def describe(*argv):
-    options = submit_parser.parse(["--py", "file:/job.py", *argv])
-    return describe_driver(options, Properties(), JobFiles(options, None, ()))
+    options = submit_parser.parse_command_line(["--py", "file:/job.py", *argv])
+    return build_driver_description(options, Properties(), JobFiles(options, None, ()))
 
 
 @pytest.mark.parametrize("option", PROPERTY_OPTIONS, ids=lambda option: option.flag)
@@ -21,7 +21,7 @@ def test_a_property_option_overrides_conf(option):
 
 
 def test_a_job_option_is_sent_only_if_it_is_set():
-    assert submit_parser.parse([]).job_fields == {}
+    assert submit_parser.parse_command_line([]).job_fields == {}
     assert describe("--retries", "0")["retries"] == 0
 
 
@@ -30,4 +30,4 @@ def test_an_option_without_a_field_fails(monkeypatch):
     parser.add_argument("--undeclared")
     monkeypatch.setattr(submit_parser, "create_parser", lambda: parser)
     with pytest.raises(TypeError, match="undeclared"):
-        submit_parser.parse([])
+        submit_parser.parse_command_line([])

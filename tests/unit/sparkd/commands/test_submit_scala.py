@@ -8,7 +8,7 @@ import yaml
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 
-from sparkd.shared.versions import scala_of
+from sparkd.shared.versions import scala_version_for_spark
 
 PYTHON = ("--working-dir", ".", "--py", "main.py")
 
@@ -44,4 +44,4 @@ def test_the_warning_follows_the_jobs_spark(laptop):
 
 def test_the_client_has_the_scala_versions_that_the_roles_install():
     lines = yaml.safe_load((Path(__file__).parents[4] / "roles/cluster/vars/main/main.yml").read_text())["cluster_spark_lines"]
-    assert {spark: scala_of(spark) for spark in lines} == {spark: line["scala"] for spark, line in lines.items()}
+    assert {spark: scala_version_for_spark(spark) for spark in lines} == {spark: line["scala"] for spark, line in lines.items()}

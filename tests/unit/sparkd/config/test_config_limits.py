@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import sparkd
-from sparkd.config.loader import ConfigError, load_worker
+from sparkd.config.loader import ConfigError, load_worker_settings
 
 URL = "spark://127.0.0.1:7077"
 #: Runs `sparkd worker` with a replacement for the daemon, which starts a command under the real shim.
@@ -26,7 +26,7 @@ async def run_worker(settings):
     subprocess.run([sys.executable, "-c", code, "spec"], check=True)
 
 daemon.run_worker = run_worker
-daemons.worker(sys.argv[1:])
+daemons.run_worker_command(sys.argv[1:])
 """
 
 
@@ -39,4 +39,4 @@ def test_children_of_the_worker_get_the_umask_and_limits(tmp_path: Path) -> None
 
 def test_sighup_cannot_be_the_decommission_signal() -> None:
     with pytest.raises(ConfigError, match=r"spark\.worker\.decommission\.signal = 'HUP'.*USR1"):
-        load_worker([URL], {"SPARK_WORKER_OPTS": "-Dspark.worker.decommission.signal=HUP"})
+        load_worker_settings([URL], {"SPARK_WORKER_OPTS": "-Dspark.worker.decommission.signal=HUP"})

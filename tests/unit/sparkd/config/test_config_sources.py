@@ -11,8 +11,8 @@ from config_inputs import LOCAL, URL, opts, problems
 
 from sparkd import cli
 from sparkd.config import loader as config
-from sparkd.config.keys import KEYS, find
-from sparkd.config.loader import load_master, load_worker
+from sparkd.config.keys import KEYS, find_key
+from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.core.values import Policy
 
 
@@ -30,10 +30,10 @@ def test_source_precedence(tmp_path: Path) -> None:
     environ = {**environ, "SPARK_MASTER_OPTS": "-Dspark.master.ui.port=1004"}
     sources.append(("master options", environ, []))
     sources.append(("flag", environ, ["--webui-port", "1005"]))
-    found = [load_master([*LOCAL, *argv], env).web.port for _, env, argv in sources]
+    found = [load_master_settings([*LOCAL, *argv], env).web.port for _, env, argv in sources]
     assert found == [8080, 1001, 1002, 1003, 1004, 1005]
     (conf / "spark-env.sh").write_text("SPARK_MASTER_WEBUI_PORT=1006\nunset SPARK_MASTER_OPTS SPARK_DAEMON_JAVA_OPTS\n")
-    settings = load_master(LOCAL, environ)
+    settings = load_master_settings(LOCAL, environ)
     assert settings.web.port == 1006
     assert settings.source["spark.master.ui.port"] == "environment"
 
@@ -42,14 +42,14 @@ def test_a_properties_file_replaces_spark_defaults(tmp_path: Path) -> None:
     (tmp_path / "spark-defaults.conf").write_text("spark.deploy.retainedDrivers 7\nspark.worker.timeout 33\n")
     other = tmp_path / "other.conf"
     other.write_text("spark.worker.timeout 2min\nnot.ours x\n")
-    settings = load_master([*LOCAL, "--properties-file", str(other)], {"SPARK_CONF_DIR": str(tmp_path)})
+    settings = load_master_settings([*LOCAL, "--properties-file", str(other)], {"SPARK_CONF_DIR": str(tmp_path)})
     assert (settings.policy.worker_timeout_s, settings.policy.retained_drivers) == (120.0, 2000)
     assert settings.source["spark.worker.timeout"] == str(other)
     assert "gone" in problems("master", [*LOCAL, "--properties-file", str(tmp_path / "gone")], {})[0]
 
 
 def test_master_defaults_match_spark() -> None:
-    master = load_master(LOCAL, {})
+    master = load_master_settings(LOCAL, {})
     assert (master.port, master.web.port, master.rest.port, master.rest.enabled) == (7077, 8080, 6066, True)
     assert master.recovery.mode == "NONE"
     assert master.policy == Policy()
@@ -57,11 +57,11 @@ def test_master_defaults_match_spark() -> None:
 
 
 def test_worker_defaults_match_spark() -> None:
-    worker = load_worker([URL], {})
+    worker = load_worker_settings([URL], {})
     assert worker.masters == (("127.0.0.1", 7077), ("127.0.0.1", 7078))
     assert (worker.host, worker.port, worker.web.port) == ("127.0.0.1", 0, 8081)
-    assert worker.cores == config.offered_cores()
-    assert worker.memory_mb == config.offered_memory_mb()
+    assert worker.cores == config.default_worker_cores()
+    assert worker.memory_mb == config.default_worker_memory_mb()
     assert (worker.heartbeat_s, worker.worker_timeout_s, worker.cleanup_enabled, worker.cleanup_ttl_s) == (15.0, 60.0, True, 604800.0)
 
 
@@ -71,18 +71,18 @@ def test_all_worker_settings_can_be_configured(tmp_path: Path) -> None:
         **{"SPARK_WORKER_WEBUI_PORT": "7002", "SPARK_PUBLIC_DNS": "w1.example.org", "SPARK_HOME": "/opt/spark", "JAVA_HOME": "/opt/java"},
         **{"SPARK_LOCAL_DIRS": "/scratch", "SPARKD_SECRET": "x" * 20, "SPARK_WORKER_OPTS": "-Dspark.worker.cleanup.enabled=false -Xmx1g"},
     }
-    worker = load_worker(["-h", "w1", "-c", "4", URL], environ)
+    worker = load_worker_settings(["-h", "w1", "-c", "4", URL], environ)
     assert (worker.host, worker.cores, worker.memory_mb, worker.port, worker.web.port) == ("w1", 4, 2048, 7001, 7002)
     assert (worker.web.public_host, worker.cleanup_enabled, worker.cluster_secret) == ("w1.example.org", False, b"x" * 20)
     assert worker.environment == {name: text for name, text in environ.items() if name not in ("SPARKD_SECRET", "SPARK_WORKER_OPTS")}
-    assert load_worker(["-m", "1g", URL], {**environ, "SPARK_WORKER_HOST": "w2"}).memory_mb == 1024
+    assert load_worker_settings(["-m", "1g", URL], {**environ, "SPARK_WORKER_HOST": "w2"}).memory_mb == 1024
     assert worker.state_dir is None
-    assert load_worker([URL], {"SPARK_WORKER_OPTS": "-Dspark.sparkd.worker.stateDir=/state"}).state_dir == Path("/state")
+    assert load_worker_settings([URL], {"SPARK_WORKER_OPTS": "-Dspark.sparkd.worker.stateDir=/state"}).state_dir == Path("/state")
 
 
 def test_a_worker_without_masters_takes_spark_master(tmp_path: Path) -> None:
     (tmp_path / "spark-defaults.conf").write_text("spark.master spark://127.0.0.1:7999\n")
-    assert load_worker([], {"SPARK_CONF_DIR": str(tmp_path)}).masters == (("127.0.0.1", 7999),)
+    assert load_worker_settings([], {"SPARK_CONF_DIR": str(tmp_path)}).masters == (("127.0.0.1", 7999),)
     assert problems("worker", [], {}) == problems("worker", [URL, URL], {})
     assert "spark://h1:7077,h2:7077" in problems("worker", ["h1:7077"], {})[0]
 
@@ -147,12 +147,12 @@ def test_all_errors_are_reported_together() -> None:
     ],
 )
 def test_master_ignores_irrelevant_keys(properties: dict[str, str]) -> None:
-    assert load_master(LOCAL, {**opts(**properties), "SPARK_DAEMON_MEMORY": "2g"}).port == 7077
+    assert load_master_settings(LOCAL, {**opts(**properties), "SPARK_DAEMON_MEMORY": "2g"}).port == 7077
 
 
 def test_former_key_names_work_and_current_names_take_precedence() -> None:
-    assert load_master(LOCAL, opts(deploy__spreadOut="false")).policy.spread_out_apps is False
-    assert load_master(LOCAL, opts(deploy__spreadOut="false", deploy__spreadOutApps="true")).policy.spread_out_apps is True
+    assert load_master_settings(LOCAL, opts(deploy__spreadOut="false")).policy.spread_out_apps is False
+    assert load_master_settings(LOCAL, opts(deploy__spreadOut="false", deploy__spreadOutApps="true")).policy.spread_out_apps is True
 
 
 def test_variable_references_are_expanded() -> None:
@@ -160,11 +160,11 @@ def test_variable_references_are_expanded() -> None:
         **opts(master__ui__title="${env:WHERE} ${spark.sparkd.clusterName} ${env:GONE}", sparkd__clusterName="blue"),
         "WHERE": "here",
     }
-    assert load_master(LOCAL, environ).web.title == "here blue ${env:GONE}"
+    assert load_master_settings(LOCAL, environ).web.title == "here blue ${env:GONE}"
 
 
 def test_the_secret_is_required_beyond_loopback(tmp_path: Path) -> None:
-    assert load_master(LOCAL, {}).cluster_secret == config.LOOPBACK_SECRET
+    assert load_master_settings(LOCAL, {}).cluster_secret == config.LOOPBACK_SECRET
     found = problems("master", ["-h", "m1.example.org"], {})
     assert found[0].startswith("spark.sparkd.secretFile")
     assert "openssl rand" in found[0]
@@ -172,7 +172,7 @@ def test_the_secret_is_required_beyond_loopback(tmp_path: Path) -> None:
     secret = tmp_path / "secret"
     secret.write_text("s" * 32)
     secret.chmod(0o600)
-    assert load_master(["-h", "m1"], {**opts(sparkd__secretFile=secret), "SPARKD_SECRET": "other"}).cluster_secret == b"s" * 32
+    assert load_master_settings(["-h", "m1"], {**opts(sparkd__secretFile=secret), "SPARKD_SECRET": "other"}).cluster_secret == b"s" * 32
     secret.chmod(0o644)
     found = problems("master", LOCAL, opts(sparkd__secretFile=secret))
     assert "chmod 0640" in found[0]
@@ -185,7 +185,7 @@ def test_no_secret_is_shown(tmp_path: Path, capsys: pytest.CaptureFixture[str], 
         "SPARKD_SECRET": "hush hush hush hush",
         "PATH": "/usr/bin:/bin",
     }
-    settings = load_master(LOCAL, environ)
+    settings = load_master_settings(LOCAL, environ)
     assert settings.rest.token_key
     assert key not in repr(settings) and "hush" not in repr(settings)
     found = problems("master", LOCAL, opts(**{"org.apache.spark.ui.JWSFilter.param.secretKey": "Zm9v"}))
@@ -204,16 +204,16 @@ def test_no_secret_is_shown(tmp_path: Path, capsys: pytest.CaptureFixture[str], 
 
 
 def test_rest_requires_loopback_or_a_token_by_default() -> None:
-    assert [str(network) for network in load_master(LOCAL, {}).rest.allowed] == ["127.0.0.0/8", "::1/128"]
+    assert [str(network) for network in load_master_settings(LOCAL, {}).rest.allowed] == ["127.0.0.0/8", "::1/128"]
     key = {"org.apache.spark.ui.JWSFilter.param.secretKey": "A" * 43}
-    assert load_master(LOCAL, opts(**key)).rest.allowed == ()
-    rest = load_master(LOCAL, opts(**key, sparkd__rest__allowed="10.0.0.0/8, 192.168.7.5")).rest
+    assert load_master_settings(LOCAL, opts(**key)).rest.allowed == ()
+    rest = load_master_settings(LOCAL, opts(**key, sparkd__rest__allowed="10.0.0.0/8, 192.168.7.5")).rest
     assert [str(network) for network in rest.allowed] == ["10.0.0.0/8", "192.168.7.5/32"]
     assert rest.token_key == bytes(32)
 
 
 def test_zookeeper_settings() -> None:
-    found = load_master(
+    found = load_master_settings(
         LOCAL,
         opts(deploy__recoveryMode="zookeeper", deploy__zookeeper__url="z1:2181,z2/root", deploy__zookeeper__dir="/a/b")
         | {"SPARK_MASTER_OPTS": "-Dspark.sparkd.zookeeper.sessionTimeout=4000ms"},
@@ -226,19 +226,19 @@ def test_zookeeper_settings() -> None:
 )
 def test_flags(argv: list[str], reported: str) -> None:
     assert reported in problems("master", [*LOCAL, *argv], {})[0]
-    assert load_master(["--host=127.0.0.1", "--port=7001"], {}).port == 7001
+    assert load_master_settings(["--host=127.0.0.1", "--port=7001"], {}).port == 7001
 
 
 def test_default_memory_is_total_memory_minus_one_gib(tmp_path: Path) -> None:
     meminfo, cgroup = tmp_path / "meminfo", tmp_path / "memory.max"
     meminfo.write_text("MemTotal:        8388608 kB\nMemFree: 1 kB\n")
-    assert config.offered_memory_mb(meminfo, cgroup) == 7168
+    assert config.default_worker_memory_mb(meminfo, cgroup) == 7168
     cgroup.write_text("max\n")
-    assert config.offered_memory_mb(meminfo, cgroup) == 7168
+    assert config.default_worker_memory_mb(meminfo, cgroup) == 7168
     cgroup.write_text(f"{4 << 30}\n")
-    assert config.offered_memory_mb(meminfo, cgroup) == 3072
+    assert config.default_worker_memory_mb(meminfo, cgroup) == 3072
     cgroup.write_text(f"{1 << 30}\n")
-    assert config.offered_memory_mb(meminfo, cgroup) == 512
+    assert config.default_worker_memory_mb(meminfo, cgroup) == 512
 
 
 def test_every_default_is_valid() -> None:
@@ -251,7 +251,7 @@ def test_every_default_is_valid() -> None:
 
 @pytest.mark.parametrize(("given", "expected"), [({}, None), ({"deploy__recoveryTimeout": "15s"}, 15.0)])
 def test_recovery_timeout_setting(given: dict[str, str], expected: float | None) -> None:
-    assert load_master(LOCAL, opts(**given)).policy.recovery_timeout_s == expected
+    assert load_master_settings(LOCAL, opts(**given)).policy.recovery_timeout_s == expected
 
 
 def test_every_spark_standalone_key_is_known() -> None:
@@ -270,7 +270,7 @@ def test_every_spark_standalone_key_is_known() -> None:
         *("spreadOutDrivers", "workerSelectionPolicy", "defaultCores", "maxDrivers", "maxExecutorRetries", "retainedApplications"),
         "retainedDrivers",
     ):
-        assert find(f"spark.deploy.{name}"), name
+        assert find_key(f"spark.deploy.{name}"), name
     for name in (
         *("worker.idPattern", "master.useAppNameAsAppId.enabled", "master.useDriverIdAsAppName.enabled", "worker.timeout"),
         *("dead.worker.persistence", "worker.initialRegistrationRetries", "worker.maxRegistrationRetries", "worker.resourcesFile"),
@@ -284,11 +284,11 @@ def test_every_spark_standalone_key_is_known() -> None:
         *("worker.cleanup.enabled", "worker.cleanup.interval", "worker.cleanup.appDataTtl", "shuffle.service.db.enabled"),
         *("shuffle.service.db.backend", "storage.cleanupFilesAfterExecutorExit", "worker.resource.gpu.amount"),
     ):
-        assert find(f"spark.{name}"), name
+        assert find_key(f"spark.{name}"), name
 
 
 def test_timeouts_for_failure_detection_reach_both_daemons():
     environment = opts(sparkd__zookeeper__tickTime="500ms", sparkd__silenceTimeout="3s", worker__timeout=12)
-    master, worker = load_master(LOCAL, environment), load_worker([URL], environment)
+    master, worker = load_master_settings(LOCAL, environment), load_worker_settings([URL], environment)
     assert (master.recovery.zookeeper_tick_s, master.policy.silence_timeout_s) == (0.5, 3)
     assert master.policy.worker_timeout_s == worker.worker_timeout_s == 12

@@ -20,13 +20,13 @@ from sparkd.shared import byte_sizes
     ],
 )
 def test_valid_durations(text: str, unit: str, expected: float) -> None:
-    assert v.seconds(text, unit) == pytest.approx(expected)
+    assert v.parse_duration_s(text, unit) == pytest.approx(expected)
 
 
 @pytest.mark.parametrize("text", ["", "s", "1.5s", "60x", "1 s", "2 min", "0x10", "\u0661s"])
 def test_invalid_durations(text: str) -> None:
     with pytest.raises(ValueError, match="60s or 2min"):
-        v.seconds(text)
+        v.parse_duration_s(text)
 
 
 @pytest.mark.parametrize(
@@ -34,25 +34,25 @@ def test_invalid_durations(text: str) -> None:
     [("0", 0), ("512m", 512 << 20), ("2g", 2 << 30), ("2GB", 2 << 30), ("1t", 1 << 40), ("3kb", 3072), ("7b", 7), ("1p", 1 << 50)],
 )
 def test_valid_sizes(text: str, expected: int) -> None:
-    assert byte_sizes.size(text) == expected
+    assert byte_sizes.parse_size(text) == expected
 
 
 @pytest.mark.parametrize("text", ["", "-1m", "1.5g", "1x", "1 g"])
 def test_invalid_sizes(text: str) -> None:
     with pytest.raises(ValueError, match="512m or 2g"):
-        byte_sizes.size(text)
+        byte_sizes.parse_size(text)
 
 
 @pytest.mark.parametrize("text", ["2", "1024", "1000000"])
 def test_memory_without_a_unit_is_bytes_and_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="give the unit"):
-        v.memory_mb(text)
+        v.parse_memory_mb(text)
 
 
 def test_booleans() -> None:
-    assert [v.boolean(text) for text in ("true", "FALSE", " True ")] == [True, False, True]
+    assert [v.parse_boolean(text) for text in ("true", "FALSE", " True ")] == [True, False, True]
     with pytest.raises(ValueError, match="true or false"):
-        v.boolean("yes")
+        v.parse_boolean("yes")
 
 
 @given(st.integers(-(10**13), 10**13))
@@ -87,48 +87,48 @@ def test_id_patterns(fields: str, text: str, good: bool) -> None:
 
 
 def test_master_urls() -> None:
-    assert v.master_url("spark://h1:7077,h2:7078, h1:7077") == (("h1", 7077), ("h2", 7078))
-    assert v.master_url("spark://[::1]:7077") == (("::1", 7077),)
+    assert v.parse_master_url("spark://h1:7077,h2:7078, h1:7077") == (("h1", 7077), ("h2", 7078))
+    assert v.parse_master_url("spark://[::1]:7077") == (("::1", 7077),)
     for wrong in ("h1:7077", "spark://h1", "spark://", "spark://h1:7077,", "spark://h1:70777", "spark://h 1:7077"):
         with pytest.raises(ValueError, match="spark://"):
-            v.master_url(wrong)
+            v.parse_master_url(wrong)
 
 
 def test_web_urls() -> None:
-    assert v.web_url("http://h1:18080/") == "http://h1:18080"
-    assert v.web_url("h1:18080") == "http://h1:18080"
-    assert v.web_url("https://example.org/spark/history") == "https://example.org/spark/history"
+    assert v.parse_web_url("http://h1:18080/") == "http://h1:18080"
+    assert v.parse_web_url("h1:18080") == "http://h1:18080"
+    assert v.parse_web_url("https://example.org/spark/history") == "https://example.org/spark/history"
     for wrong in ("", "ftp://h1", "javascript:alert(1)", "http://h1/?a=b", "http://h1/ x", 'http://h1/"'):
         with pytest.raises(ValueError, match="a URL like"):
-            v.web_url(wrong)
+            v.parse_web_url(wrong)
 
 
 def test_token_keys() -> None:
-    assert v.token_key("A" * 43) == bytes(32)
+    assert v.parse_token_key("A" * 43) == bytes(32)
     for wrong in ("A" * 42, "not base64!" * 9, "", "A" * 45):
         with pytest.raises(ValueError, match="Base64URL"):
-            v.token_key(wrong)
+            v.parse_token_key(wrong)
 
 
 @given(st.text(max_size=40))
 def test_any_text_is_parsed_or_raises_value_error(text: str) -> None:
     parsers: tuple[Callable[[str], object], ...] = (
         *(
-            v.seconds,
-            byte_sizes.size,
-            v.memory_mb,
-            v.boolean,
+            v.parse_duration_s,
+            byte_sizes.parse_size,
+            v.parse_memory_mb,
+            v.parse_boolean,
             v.IntegerRange(),
             v.port,
             v.Choice(("A", "B")),
             v.Seconds(1.0),
             v.Pattern("sd"),
         ),
-        *(v.regexes, v.words, v.line, v.token_key, v.master_url, v.web_url, v.host),
+        *(v.parse_regexes, v.parse_comma_list, v.parse_single_line, v.parse_token_key, v.parse_master_url, v.parse_web_url, v.parse_host),
     )
     for parse in parsers:
         try:
             parse(text)
         except ValueError as refusal:
             assert str(refusal)
-    v.endpoint(text, 1)
+    v.parse_endpoint(text, 1)

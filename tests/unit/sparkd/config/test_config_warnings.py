@@ -6,7 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from sparkd.config.loader import gather, load_master, load_worker, master_settings, worker_settings
+from sparkd.config.loader import (
+    build_master_settings,
+    build_worker_settings,
+    load_master_settings,
+    load_worker_settings,
+    read_daemon_config,
+)
 from sparkd.config.sources import ParsedConfig
 from sparkd.settings import LogLimits
 
@@ -14,7 +20,7 @@ URL = "spark://127.0.0.1:7077"
 
 
 def notes(role: str, argv: list[str], environ: dict[str, str]) -> ParsedConfig:
-    found = gather(role, argv, environ)  # type: ignore[arg-type]
+    found = read_daemon_config(role, argv, environ)  # type: ignore[arg-type]
     assert not found.problems
     return found
 
@@ -31,7 +37,7 @@ def test_ineffective_security_key_warns_but_allows_startup(option: str, reported
     found = notes("master", ["-h", "127.0.0.1"], environ)
     assert len(found.notes) == 1 and reported in found.notes[0] and "SPARK_DAEMON_JAVA_OPTS" in found.notes[0]
     assert [mistake.name for mistake in found.unprotected] == [option[2:].partition("=")[0]]
-    assert load_master(["-h", "127.0.0.1"], environ).port == 7077
+    assert load_master_settings(["-h", "127.0.0.1"], environ).port == 7077
 
 
 def test_harmless_value_causes_no_warning() -> None:
@@ -64,7 +70,7 @@ def test_warning_omits_secret_values() -> None:
 def test_secret_is_masked_under_any_wildcard_key() -> None:
     names = ("spark.ssl.keyPassword", "spark.authenticate.secret", "javax.net.ssl.trustStorePassword", "spark.metrics.conf.*.sink.x.token")
     found = notes("master", ["-h", "127.0.0.1"], {"SPARK_DAEMON_JAVA_OPTS": " ".join(f"-D{name}=hush" for name in names)})
-    assert [found.settings[name].effective for name in names] == ["(secret)"] * len(names)
+    assert [found.settings[name].display_value for name in names] == ["(secret)"] * len(names)
     assert found.settings["spark.metrics.conf.*.sink.x.token"].text == "hush"  # The sink still receives the real value.
 
 
@@ -72,7 +78,7 @@ def test_flag_overrides_a_file_with_a_warning_where_spark_differs(tmp_path: Path
     (tmp_path / "spark-defaults.conf").write_text("spark.worker.ui.port 8090\n")
     environ = {"SPARK_CONF_DIR": str(tmp_path)}
     found = notes("worker", [URL, "--webui-port", "8091"], environ)
-    assert worker_settings(found).web.port == 8091
+    assert build_worker_settings(found).web.port == 8091
     assert "'8091' (from flag --webui-port) takes precedence; Apache's daemons would use '8090'" in found.notes[0]
     assert "(from environment) takes precedence" in notes("worker", [URL], {**environ, "SPARK_WORKER_WEBUI_PORT": "8091"}).notes[0]
     assert notes("worker", [URL, "--webui-port", "8090"], environ).notes == []
@@ -92,7 +98,7 @@ def test_flag_overrides_a_file_with_a_warning_where_spark_differs(tmp_path: Path
 )
 def test_executor_log_rotation_follows_the_spark_settings(options: str, expected: LogLimits) -> None:
     text = " ".join(f"-Dspark.executor.logs.rolling.{option}" for option in options.split())
-    worker = load_worker([URL], {"SPARK_WORKER_OPTS": text})
+    worker = load_worker_settings([URL], {"SPARK_WORKER_OPTS": text})
     assert worker.logs_of("executor") == expected and worker.logs_of("driver") == LogLimits(16 << 20, 4)
 
 
@@ -100,14 +106,14 @@ def test_executor_log_rotation_follows_the_spark_settings(options: str, expected
 def test_invalid_log_rotation_warns_but_allows_startup(options: str) -> None:
     text = " ".join(f"-Dspark.executor.logs.rolling.{option}" for option in options.split())
     found = notes("worker", [URL], {"SPARK_WORKER_OPTS": text})
-    assert worker_settings(found).logs_of("executor") == LogLimits(16 << 20, 4)
+    assert build_worker_settings(found).logs_of("executor") == LogLimits(16 << 20, 4)
     assert "has no effect; allowed: " in found.notes[0]
 
 
 @pytest.mark.parametrize(("url", "expected"), [("http://h9:18080/", "http://h9:18080"), ("http://h9:18080/?showIncomplete=true", "")])
 def test_invalid_history_server_url_allows_startup(url: str, expected: str) -> None:
     found = notes("master", ["-h", "127.0.0.1"], {"SPARK_MASTER_OPTS": f"-Dspark.master.ui.historyServerUrl={url}"})
-    assert master_settings(found).web.history_url == expected
+    assert build_master_settings(found).web.history_url == expected
     assert [note.split()[0] for note in found.notes] == ([] if expected else ["spark.master.ui.historyServerUrl"])
 
 

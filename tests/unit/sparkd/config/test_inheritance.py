@@ -7,8 +7,8 @@ from pathlib import Path
 
 from worker_harness import SECRET, Master, command, working
 
-from sparkd.config.child_env import inherited
-from sparkd.config.loader import load_worker
+from sparkd.config.child_env import inheritable_variables
+from sparkd.config.loader import load_worker_settings
 
 PEOPLES = {
     "PATH": "/opt/conda/bin:/usr/bin:/bin",
@@ -32,18 +32,18 @@ DAEMONS = (
 
 
 def test_all_but_the_daemons_own_is_inherited() -> None:
-    assert inherited(PEOPLES | dict.fromkeys(DAEMONS, "x")) == PEOPLES
+    assert inheritable_variables(PEOPLES | dict.fromkeys(DAEMONS, "x")) == PEOPLES
 
 
 def test_daemon_package_is_removed_from_python_path() -> None:
-    assert inherited({"PYTHONPATH": "/opt/sparkd/lib:/srv/lib"}, "/opt/sparkd/lib") == {"PYTHONPATH": "/srv/lib"}
-    assert inherited({"PYTHONPATH": "/opt/sparkd/lib"}, "/opt/sparkd/lib") == {}
+    assert inheritable_variables({"PYTHONPATH": "/opt/sparkd/lib:/srv/lib"}, "/opt/sparkd/lib") == {"PYTHONPATH": "/srv/lib"}
+    assert inheritable_variables({"PYTHONPATH": "/opt/sparkd/lib"}, "/opt/sparkd/lib") == {}
 
 
 def test_variables_set_or_unset_in_spark_env_are_honoured(tmp_path: Path) -> None:
     (tmp_path / "spark-env.sh").write_text("PATH=/opt/conda/bin:$PATH\nexport AWS_SECRET_ACCESS_KEY=hush\nunset http_proxy\n")
     environ = {"SPARK_CONF_DIR": str(tmp_path), "PATH": "/usr/bin:/bin", "http_proxy": "http://p"}
-    worker = load_worker(["spark://127.0.0.1:7077"], environ)
+    worker = load_worker_settings(["spark://127.0.0.1:7077"], environ)
     assert worker.environment["PATH"] == "/opt/conda/bin:/usr/bin:/bin" and worker.environment["AWS_SECRET_ACCESS_KEY"] == "hush"
     assert "http_proxy" not in worker.environment and worker.environment_is_whole
     assert "hush" not in repr(worker)
@@ -54,7 +54,7 @@ async def test_a_driver_gets_the_whole_environment_and_nothing_of_the_daemon(tmp
     (tmp_path / "spark-env.sh").write_text("AWS_SECRET_ACCESS_KEY=hush\nOMP_NUM_THREADS=2\nPATH=/opt/conda/bin:$PATH\n")
     environ = {**os.environ, **dict.fromkeys(DAEMONS, ""), "SPARK_CONF_DIR": str(tmp_path), "SPARKD_SECRET": SECRET.decode()}
     master = await Master().start()
-    given = load_worker([f"spark://127.0.0.1:{master.port}", "-d", str(tmp_path / "work"), "--webui-port", "0"], environ)
+    given = load_worker_settings([f"spark://127.0.0.1:{master.port}", "-d", str(tmp_path / "work"), "--webui-port", "0"], environ)
     async with working(given) as worker:
         await master.registered()
         master.launch(command("/usr/bin/env", "-0", environment={"OMP_NUM_THREADS": "7"}))
@@ -69,10 +69,10 @@ async def test_a_driver_gets_the_whole_environment_and_nothing_of_the_daemon(tmp
 
 
 def test_spark_local_dir_is_the_fallback_scratch_directory(tmp_path: Path) -> None:
-    from sparkd.processes.disk.scratch import roots_of
+    from sparkd.processes.disk.scratch import configured_roots
 
     (tmp_path / "spark-defaults.conf").write_text("spark.local.dir /a, /b\n")
     environ = {"SPARK_CONF_DIR": str(tmp_path)}
-    assert roots_of(load_worker(["spark://127.0.0.1:7077"], environ)) == ("/a", "/b")
-    assert roots_of(load_worker(["spark://127.0.0.1:7077"], {**environ, "SPARK_LOCAL_DIRS": "/c"})) == ("/c",)
-    assert roots_of(load_worker(["spark://127.0.0.1:7077"], {})) == ()
+    assert configured_roots(load_worker_settings(["spark://127.0.0.1:7077"], environ)) == ("/a", "/b")
+    assert configured_roots(load_worker_settings(["spark://127.0.0.1:7077"], {**environ, "SPARK_LOCAL_DIRS": "/c"})) == ("/c",)
+    assert configured_roots(load_worker_settings(["spark://127.0.0.1:7077"], {})) == ()

@@ -5,7 +5,7 @@ import zipfile
 import pytest
 
 from sparkd.config import precedence
-from sparkd.config.portability import portable
+from sparkd.config.portability import select_portable_defaults
 from sparkd.core.values import DriverDescription
 from sparkd.http.api import parse_description
 from sparkd.processes.launching import host_defaults
@@ -36,7 +36,7 @@ def test_ordinary_defaults_are_portable():
         "spark.hadoop.fs.azure.account.auth.type": "OAuth",
         "spark.executor.extraJavaOptions": "-Dscheme=Bearer -Dretries=2",
     }
-    assert portable(defaults) == defaults
+    assert select_portable_defaults(defaults) == defaults
 
 
 @pytest.mark.parametrize(
@@ -65,13 +65,13 @@ def test_ordinary_defaults_are_portable():
     ],
 )
 def test_secrets_paths_classes_and_their_dependents_are_not_portable(defaults):
-    assert portable({**defaults, ZONE: "UTC"}) == {ZONE: "UTC"}
+    assert select_portable_defaults({**defaults, ZONE: "UTC"}) == {ZONE: "UTC"}
 
 
 @pytest.mark.parametrize("pattern", [r"token|(?i)\.pin$", r"\p{Punct}PIN"])
 def test_the_inventorys_redaction_pattern_marks_a_secret(pattern):
     public = {"spark.redaction.regex": pattern, ZONE: "UTC"}
-    assert portable({**public, "spark.myapp.PIN": "1234"}) == public
+    assert select_portable_defaults({**public, "spark.myapp.PIN": "1234"}) == public
 
 
 @pytest.mark.parametrize(
@@ -87,14 +87,14 @@ def test_the_inventorys_redaction_pattern_marks_a_secret(pattern):
 )
 def test_a_drivers_reservation_and_heap_agree(fields, size):
     submitted = parse_description({"kind": "python", "resource": "job.py", **fields})
-    driver = precedence.with_cluster_defaults(submitted, {"spark.driver.cores": "2", "spark.driver.memory": "3gb"})
+    driver = precedence.add_cluster_defaults(submitted, {"spark.driver.cores": "2", "spark.driver.memory": "3gb"})
     assert (driver.cores, driver.memory_mb, driver.properties["spark.driver.memory"]) == size
 
 
 def test_a_jar_driver_inherits_options_paths_and_jars():
     submitted = DriverDescription("jvm", resource="app.jar", java_options=("-Da=job",), properties={"spark.jars": "app.jar"})
-    driver = precedence.with_cluster_defaults(submitted, {"spark.driver.extraJavaOptions": "-Da=cluster"})
-    driver = precedence.with_host_defaults(driver, {"spark.driver.extraClassPath": "/a:/b", "spark.jars": "/lib.jar"}, ())
+    driver = precedence.add_cluster_defaults(submitted, {"spark.driver.extraJavaOptions": "-Da=cluster"})
+    driver = precedence.add_host_defaults(driver, {"spark.driver.extraClassPath": "/a:/b", "spark.jars": "/lib.jar"}, ())
     assert driver.java_options == ("-Da=cluster", "-Da=job")
     assert driver.class_path == ("/a", "/b")
     assert driver.properties["spark.jars"] == "/lib.jar,app.jar"
@@ -107,7 +107,7 @@ def test_a_retry_gets_the_current_secrets_but_no_new_portable_default(tmp_path, 
     if still_on:
         (tmp_path / precedence.PORTABLE_FILE).write_text(later)
     stored = DriverDescription("python", properties={"spark.b.password": "job"})
-    driver = host_defaults.add(stored, LaunchContext("h", environment={"SPARK_CONF_DIR": str(tmp_path)}))
+    driver = host_defaults.add_to_driver(stored, LaunchContext("h", environment={"SPARK_CONF_DIR": str(tmp_path)}))
     assert driver.properties == {"spark.a.password": "new", "spark.b.password": "job"}
 
 
@@ -125,7 +125,7 @@ def test_a_driver_gets_only_the_default_classes_and_files_that_it_has(tmp_path):
 
     def usable(submitted):
         driver = DriverDescription("python", properties=defaults | submitted)
-        return host_defaults.without_missing("driver-1", driver, defaults, LaunchContext("h", str(tmp_path)), None)
+        return host_defaults.drop_unusable_defaults("driver-1", driver, defaults, LaunchContext("h", str(tmp_path)), None)
 
     assert usable({}) == {"spark.extraListeners": "a.Installed", "spark.files": f"{tmp_path}/job.jar#alias,hdfs:///file"}
     assert usable({"spark.jars": f"{tmp_path}/job.jar"})["spark.extraListeners"] == "a.Installed,a.Submitted"

@@ -11,7 +11,7 @@ import pytest
 from sparkd.coordination import backup_directory, files, records
 from sparkd.coordination.api import CoordinationError
 from sparkd.coordination.backup import Backup
-from sparkd.coordination.backup_rotation import RESERVE_BYTES, rotate
+from sparkd.coordination.backup_rotation import RESERVE_BYTES, save_and_rotate_backups
 
 DAY_S = 86_400
 
@@ -20,7 +20,7 @@ def save(directory: Path, *days: int, cluster_id: str = "first", kind: str = "dr
     """Save a backup with one record on each day, and keep two files."""
     raws = {(kind, "one"): records.encode(kind, "one", 1, {"state": "FINISHED"})}
     for day in days:
-        rotate(directory, Backup(cluster_id, 1, day * DAY_S * 1000, True, "ZOOKEEPER", raws), 2)
+        save_and_rotate_backups(directory, Backup(cluster_id, 1, day * DAY_S * 1000, True, "ZOOKEEPER", raws), 2)
 
 
 def kept_days(directory: Path) -> list[float]:
@@ -49,7 +49,7 @@ def test_a_damaged_file_does_not_count(tmp_path: Path) -> None:
 
 def test_files_from_a_wrong_clock_neither_displace_nor_hide_the_new_backup(tmp_path: Path) -> None:
     save(tmp_path, 900, 901, 1)
-    assert backup_directory.newest_age_s(tmp_path, 4 * DAY_S) == 3 * DAY_S
+    assert backup_directory.newest_backup_age_s(tmp_path, 4 * DAY_S) == 3 * DAY_S
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_files_from_a_wrong_clock_neither_displace_nor_hide_the_new_backup(tmp_p
     [
         ("shutil.disk_usage", Mock(return_value=Mock(free=RESERVE_BYTES)), "free space"),
         ("os.fsync", Mock(side_effect=[None, OSError(errno.ENOSPC, "No space left")]), "No space left"),
-        ("sparkd.coordination.files.read", Mock(return_value=b"{"), "is invalid"),
+        ("sparkd.coordination.files.read_with_limit", Mock(return_value=b"{"), "is invalid"),
     ],
 )
 def test_a_failed_backup_changes_no_file(tmp_path: Path, target: str, fault: Mock, message: str) -> None:
@@ -72,17 +72,17 @@ def test_a_failed_backup_changes_no_file(tmp_path: Path, target: str, fault: Moc
 
 def test_a_concurrent_backup_is_rejected(tmp_path: Path) -> None:
     lock = files.Lock(tmp_path / ".lock")
-    assert lock.acquire()
+    assert lock.try_acquire_lock()
     with pytest.raises(CoordinationError, match="another process"):
         save(tmp_path, 1)
-    lock.release()
+    lock.release_lock()
 
 
 def test_only_backups_have_an_age(tmp_path: Path) -> None:
     for name in (".unverified", "notes.json", "19701399-000000-first.json"):
         (tmp_path / name).touch()
-    assert backup_directory.newest_age_s(tmp_path, DAY_S) is None
-    assert backup_directory.newest_age_s(tmp_path / "missing", DAY_S) is None
+    assert backup_directory.newest_backup_age_s(tmp_path, DAY_S) is None
+    assert backup_directory.newest_backup_age_s(tmp_path / "missing", DAY_S) is None
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from sparkd.coordination.zookeeper.engine import ZookeeperEngine
 from sparkd.settings import RecoverySettings
 
 SETTINGS = RecoverySettings(mode="ZOOKEEPER", zookeeper_url="memory:2181", state_dir=Path("/nonexistent"))
-PLACE = layout.place(SETTINGS.zookeeper_url, SETTINGS.zookeeper_dir)
+PLACE = layout.parse_store_location(SETTINGS.zookeeper_url, SETTINGS.zookeeper_dir)
 LARGE = 500_000
 RESPONSE_LIMIT = 8 * 1024 * 1024
 
@@ -24,20 +24,22 @@ def filled(monkeypatch: pytest.MonkeyPatch, sizes: list[int]) -> MemoryZooKeeper
     """Return an ensemble with one driver record per size."""
     zookeeper = MemoryZooKeeper()
     zookeeper.install(monkeypatch)
-    for path in (*PLACE.parents, PLACE.base, PLACE.records, PLACE.set_aside, PLACE.kind("driver")):
+    for path in (*PLACE.ancestor_paths, PLACE.base, PLACE.records_path, PLACE.quarantine_path, PLACE.record_kind_path("driver")):
         zookeeper.create(path)
     for number, size in enumerate(sizes):
         name = f"driver-{number:05}"
-        zookeeper.create(f"{PLACE.kind('driver')}/{name}", records.encode("driver", name, number + 1, b'{"x":%b1}' % (b" " * size)))
+        zookeeper.create(
+            f"{PLACE.record_kind_path('driver')}/{name}", records.encode("driver", name, number + 1, b'{"x":%b1}' % (b" " * size))
+        )
     return zookeeper
 
 
 def count_records(reader: str) -> int:
     """Read the whole store and return the number of records, including quarantined ones."""
     if reader == "export":
-        return len(backup_io.read(SETTINGS).raws)
+        return len(backup_io.read_backup_from_store(SETTINGS).raws)
     if reader == "inspect":
-        return len(inspect.read(SETTINGS)["records"])
+        return len(inspect.read_store_state(SETTINGS)["records"])
 
     async def read() -> int:
         leader, standby = Master("a"), Master("b")
@@ -68,7 +70,7 @@ def test_responses_are_limited_in_bytes(monkeypatch: pytest.MonkeyPatch, reader:
 def test_responses_with_quarantined_records_are_limited_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
     zookeeper = filled(monkeypatch, [])
     for number in range(40):
-        zookeeper.create(f"{PLACE.set_aside}/driver~d{number}~1", bytes(LARGE))
+        zookeeper.create(f"{PLACE.quarantine_path}/driver~d{number}~1", bytes(LARGE))
     assert count_records("recovery") == 40
     assert zookeeper.largest_response <= RESPONSE_LIMIT
 

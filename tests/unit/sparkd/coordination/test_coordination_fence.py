@@ -33,7 +33,7 @@ from sparkd.commands import daemons
 from sparkd.master import fence_process
 fence_process.LIMIT_S = fence.GRACE_S = 30
 sys.modules["sparkd.master.run"] = types.SimpleNamespace(run_master=lambda _: input("started\\n"))
-daemons.master(["-h", "127.0.0.1", "--fence"])
+daemons.run_master_command(["-h", "127.0.0.1", "--fence"])
 """
 
 
@@ -45,7 +45,7 @@ def host(tmp_path):
     secret.write_text("s" * 32)
 
     def save(pid, **changes):
-        identity = {"pid": pid, "start": latch_record.start_of(pid), "boot": latch_record.boot_id()} | changes
+        identity = {"pid": pid, "start": latch_record.read_process_start_ticks(pid), "boot": latch_record.read_boot_id()} | changes
         latch_record.save(record, latch_record.LatchRecord(session=SESSION, latch="/a-latch-1", zookeeper=address, **identity))
 
     with contextlib.closing(Server(usual)) as server:
@@ -85,7 +85,7 @@ def test_fence_process_outlives_the_signals_to_its_unit_and_deletes_the_latch(ho
             for number in (signal.SIGTERM, signal.SIGABRT):  # systemd sends these for a stop and for a watchdog timeout.
                 os.kill(int(helper), number)
             master.kill()
-            until(lambda: latch_record.start_of(int(helper)) is None)
+            until(lambda: latch_record.read_process_start_ticks(int(helper)) is None)
         finally:
             os.killpg(master.pid, signal.SIGKILL)
     assert {_AUTH, _DELETE} <= set(host.requests)
@@ -101,7 +101,7 @@ async def test_master_connects_with_its_credentials_and_records_its_latch_for_th
     async with leading(engine.ZookeeperEngine(settings)):
         record = latch_record.load(settings.latch_record)
         assert zookeeper.nodes[record.latch].ephemeralOwner == record.session
-    assert (record.pid, record.start) == (os.getpid(), latch_record.start_of(os.getpid()))
+    assert (record.pid, record.start) == (os.getpid(), latch_record.read_process_start_ticks(os.getpid()))
     assert (record.zookeeper, record.tls) == (settings.zookeeper_url, (tls.ca_file, tls.key_file))
     *_, secret, context = client.Client.call_args.args
     assert (secret, context.check_hostname, len(context.get_ca_certs())) == ("s", True, 1)
@@ -111,6 +111,6 @@ async def test_standby_probes_whether_the_leaders_port_is_open():
     with socket.socket() as port:
         port.bind(("127.0.0.1", 0))
         leader = MasterAddress(*port.getsockname())
-        assert not await engine._listens(leader, 30)
+        assert not await engine._accepts_tcp_connections(leader, 30)
         port.listen()
-        assert await engine._listens(leader, 30)
+        assert await engine._accepts_tcp_connections(leader, 30)

@@ -48,7 +48,7 @@ async def lead(path: Path, name: str = "a") -> Master:
 
 
 def journals(path: Path) -> list[str]:
-    return [entry.name for entry in directory.journals(path)]
+    return [entry.name for entry in directory.list_journals(path)]
 
 
 async def test_records_from_an_earlier_version_are_readable(tmp_path: Path) -> None:
@@ -117,7 +117,7 @@ async def test_a_checkpoint_writes_record_files_and_deletes_old_journals(tmp_pat
 
 async def test_a_slow_checkpoint_does_not_block_commits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(directory, "CHECKPOINT_BYTES", 1000)
-    replace = files.replace
+    replace = files.replace_atomically
     writing, go_on = threading.Event(), threading.Event()
 
     def slow(*arguments: Any, **named: Any) -> None:
@@ -127,7 +127,7 @@ async def test_a_slow_checkpoint_does_not_block_commits(tmp_path: Path, monkeypa
             go_on.set()
         replace(*arguments, **named)
 
-    monkeypatch.setattr(files, "replace", slow)
+    monkeypatch.setattr(files, "replace_atomically", slow)
     a = await lead(tmp_path)
     for number in range(100):
         await a.store(f"r{number}", ("driver", f"d{number}", {"text": "x" * 200}))
@@ -199,7 +199,7 @@ async def test_deleting_the_lock_file_deposes_the_leader(tmp_path: Path) -> None
 
 def leader_file(path: Path, beat: int, boot: str = "another-boot") -> None:
     fields = {"host": "other", "port": 7077, "web_ui": "", "rest": "", "owner": f"{boot} 1 2", "beat": beat}
-    files.replace(path / "leader", json.dumps(fields).encode(), durable=False)  # Replace it atomically, as a leader does.
+    files.replace_atomically(path / "leader", json.dumps(fields).encode(), durable=False)  # Replace it atomically, as a leader does.
 
 
 async def test_an_active_leader_on_another_host_is_detected_despite_the_lock(tmp_path: Path) -> None:
@@ -232,7 +232,7 @@ async def wait_for_heartbeats(path: Path) -> None:
     """Wait for enough heartbeats that a standby has read the leader file and the leader has checked for a successor."""
 
     def beats() -> int:
-        found = filesystem.read_leader(path)
+        found = filesystem.read_leader_file(path)
         assert found is not None, "the leader released the lock"
         return found[2]
 
@@ -315,7 +315,7 @@ async def test_a_standby_takes_over_from_a_killed_leader(tmp_path: Path) -> None
 
 
 async def test_a_hung_file_system_suspends_and_resumes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    real = Counter.still
+    real = Counter.is_still_leader
     hung = [False]
 
     def still(counter: Counter, epoch: Any) -> bool:
@@ -323,7 +323,7 @@ async def test_a_hung_file_system_suspends_and_resumes(tmp_path: Path, monkeypat
             time.sleep(0.02)
         return real(counter, epoch)
 
-    monkeypatch.setattr(Counter, "still", still)
+    monkeypatch.setattr(Counter, "is_still_leader", still)
     a = await lead(tmp_path)
     hung[0] = True
     await a.wait_for("suspended")
@@ -355,33 +355,33 @@ def test_the_counter_continues_above_the_epoch_floor(tmp_path: Path) -> None:
     from sparkd.coordination.epoch import ClusterIdRecord
 
     counter = Counter(tmp_path)
-    assert counter.lock.acquire()
-    counter.seed(ClusterIdRecord("carried", 1000))
-    assert counter.advance().number == 1001
-    assert counter.advance().number == 1002
-    assert not Counter(tmp_path).lock.acquire()
-    counter.lock.release()
-    assert Counter(tmp_path).lock.acquire()
+    assert counter.lock.try_acquire_lock()
+    counter.write_cluster_id_record(ClusterIdRecord("carried", 1000))
+    assert counter.increment_epoch().number == 1001
+    assert counter.increment_epoch().number == 1002
+    assert not Counter(tmp_path).lock.try_acquire_lock()
+    counter.lock.release_lock()
+    assert Counter(tmp_path).lock.try_acquire_lock()
 
 
 def test_inspect_reads_the_store_without_changing_it(tmp_path: Path) -> None:
     store = RecoveryDirectory(tmp_path, 1)
-    store.load()
+    store.load_records()
     known = RecordIndex()
-    store.append(
-        known.encode([Write("driver", "d", {"name": "x", "environment": {"A": "b"}}), Write("worker", "w", {"state": "ALIVE"})]), "r"
+    store.append_to_journal(
+        known.encode_writes([Write("driver", "d", {"name": "x", "environment": {"A": "b"}}), Write("worker", "w", {"state": "ALIVE"})]), "r"
     )
-    state = inspect.read(RecoverySettings(mode="FILESYSTEM", directory=tmp_path))
+    state = inspect.read_store_state(RecoverySettings(mode="FILESYSTEM", directory=tmp_path))
     assert [(row["kind"], row["id"]) for row in state["records"]] == [("driver", "d"), ("worker", "w")]
-    shown = inspect.render(state)
+    shown = inspect.format_store_state(state)
     assert "state=ALIVE" in shown
     assert "b" not in str(state["records"][0]["record"]["environment"].values()).replace(inspect.HIDDEN, "").replace("dict_values", "")
     (tmp_path / "records" / "driver").mkdir()
     (tmp_path / "records" / "driver" / "bad").write_bytes(b"?")
-    state = inspect.read(RecoverySettings(mode="FILESYSTEM", directory=tmp_path))
+    state = inspect.read_store_state(RecoverySettings(mode="FILESYSTEM", directory=tmp_path))
     assert [item["id"] for item in state["unreadable"]] == ["bad"]
     assert (tmp_path / "records" / "driver" / "bad").exists(), "inspect must not quarantine records"
-    store.end()
+    store.close_journal()
 
 
 async def test_a_standby_starts_no_new_cluster_in_an_empty_mount_point(tmp_path: Path) -> None:
@@ -390,13 +390,13 @@ async def test_a_standby_starts_no_new_cluster_in_an_empty_mount_point(tmp_path:
     engine = FilesystemEngine(RecoverySettings(mode="FILESYSTEM", directory=shared))
     engine._me = Master("c").address
     holder = files.Lock(shared / "lock")
-    assert holder.acquire() and engine._try_elect() is None
-    holder.release()
+    assert holder.try_acquire_lock() and engine._try_to_become_leader() is None
+    holder.release_lock()
     shared.rename(hidden)
     shared.mkdir()
     with pytest.raises(OSError, match="mount the recovery directory"):
-        engine._try_elect()
+        engine._try_to_become_leader()
     shared.rmdir()  # This fails if the engine has written a file.
     hidden.rename(shared)
-    assert engine._try_elect() is not None
-    engine.counter.lock.release()
+    assert engine._try_to_become_leader() is not None
+    engine.counter.lock.release_lock()

@@ -130,12 +130,12 @@ def test_an_unresponsive_server_is_skipped_quickly_and_the_negotiated_timeout_is
         assert client.start().wait(DEADLINE_S)
         assert time.monotonic() - began > 0.9, "the first timeout is one eighth of the session timeout"
         assert not theirs.is_set(), "stock kazoo waits 8 s for a connection and 4 s for a handshake"
-        assert client.session_s == 4.0
+        assert client.session_timeout_s == 4.0
         assert client.session_id == 0x1234
-        assert client.server == speaking.endpoint
+        assert client.current_server_address == speaking.endpoint
     finally:
         stock._stopped.set()
-        client.connection.drop()
+        client.connection.drop_server_connection()
         threading.Thread(target=client.stop, daemon=True).start()
 
 
@@ -145,9 +145,9 @@ def test_a_dropped_connection_continues_the_session_on_another_server() -> None:
     try:
         connected = client.start()
         assert connected.wait(DEADLINE_S)
-        first = next(server for server in servers if server.endpoint == client.server)
+        first = next(server for server in servers if server.endpoint == client.current_server_address)
         second = next(server for server in servers if server is not first)
-        assert client.connection.drop()
+        assert client.connection.drop_server_connection()
         end = time.monotonic() + DEADLINE_S
         while not second.greeted:
             assert time.monotonic() < end
@@ -155,7 +155,7 @@ def test_a_dropped_connection_continues_the_session_on_another_server() -> None:
         assert second.sessions == [0x1234]
         assert first.greeted == 1, "the dropped server must be tried last"
     finally:
-        client.connection.drop()
+        client.connection.drop_server_connection()
         threading.Thread(target=client.stop, daemon=True).start()
         for server in servers:
             server.close()
@@ -181,7 +181,7 @@ def test_an_out_of_order_response_drops_the_connection_but_keeps_the_session(spe
         assert speaking.sessions == [0, 0x1234]
         assert not client.connection.connection_stopped.is_set()
     finally:
-        client.connection.drop()
+        client.connection.drop_server_connection()
         threading.Thread(target=client.stop, daemon=True).start()
 
 
@@ -206,7 +206,7 @@ def test_a_request_rejected_as_expired_ends_the_session(speaking: Server) -> Non
         assert states == ["LOST", "CONNECTED"]
         assert speaking.sessions == [0, 0]
     finally:
-        client.connection.drop()
+        client.connection.drop_server_connection()
         threading.Thread(target=client.stop, daemon=True).start()
 
 
@@ -217,21 +217,21 @@ def test_the_server_on_the_leaders_host_is_avoided_while_another_responds(monkey
     client = Client(f"{beside},{servers[1].endpoint}", 4.0)
     try:
         assert client.start().wait(DEADLINE_S)
-        assert client.server == servers[0].endpoint
-        assert client.connection.avoid("localhost")
+        assert client.current_server_address == servers[0].endpoint
+        assert client.connection.avoid_server_on_host("localhost")
         end = time.monotonic() + DEADLINE_S
         while not servers[1].greeted:
             assert time.monotonic() < end
             time.sleep(0.01)
         servers.pop().close()
-        while client.server != servers[0].endpoint or not client.kazoo.connected:
+        while client.current_server_address != servers[0].endpoint or not client.kazoo.connected:
             assert time.monotonic() < end
             time.sleep(0.01)
-        assert not client.connection.avoid("localhost"), "no other server responds"
+        assert not client.connection.avoid_server_on_host("localhost"), "no other server responds"
         client.connection.left_at -= FORGET_S
-        assert client.connection.avoid("localhost"), "another server may have recovered"
+        assert client.connection.avoid_server_on_host("localhost"), "another server may have recovered"
     finally:
-        client.connection.drop()
+        client.connection.drop_server_connection()
         threading.Thread(target=client.stop, daemon=True).start()
         for server in servers:
             server.close()
@@ -239,7 +239,7 @@ def test_the_server_on_the_leaders_host_is_avoided_while_another_responds(monkey
 
 def test_avoided_and_recently_failed_servers_are_tried_last() -> None:
     connection = Client("127.0.0.1:1,127.0.0.2:1,127.0.0.3:1", 4.0).connection
-    connection.avoid("127.0.0.1")
+    connection.avoid_server_on_host("127.0.0.1")
     assert connection._expand_client_hosts()[-1][0] == "127.0.0.1"
     connection.failed[("127.0.0.2", 1)] = time.monotonic()
     assert [host for host, *_ in connection._expand_client_hosts()] == ["127.0.0.3", "127.0.0.1", "127.0.0.2"]
@@ -251,12 +251,12 @@ def test_no_server_is_avoided_if_all_are_on_the_leaders_host() -> None:
     client = Client("127.0.0.1:1,127.0.0.1:2", 4.0)
     client.connection.peer, client.connection.peer_name = ("127.0.0.1", 1), "127.0.0.1"
     client.connection._socket = socket.socket()
-    assert not client.connection.avoid("127.0.0.1")
+    assert not client.connection.avoid_server_on_host("127.0.0.1")
     client.connection._socket.close()
 
 
 def test_drop_returns_false_without_a_connection() -> None:
-    assert not Client("127.0.0.1:1", 4.0).connection.drop()
+    assert not Client("127.0.0.1:1", 4.0).connection.drop_server_connection()
 
 
 def test_the_connect_timeout_grows_while_no_server_responds(silent: Server) -> None:
@@ -289,13 +289,13 @@ async def test_a_server_is_serving_if_it_responds_and_has_a_quorum(response: byt
     async with await asyncio.start_server(respond, "127.0.0.1", 0) as server:
         client = Client("127.0.0.1:1", 4.0)
         client.connection.peer = server.sockets[0].getsockname()
-        assert await client.is_serving(DEADLINE_S) is is_serving
+        assert await client.is_server_serving(DEADLINE_S) is is_serving
 
 
 async def test_a_frozen_server_is_not_serving(silent: Server) -> None:
     client = Client(silent.endpoint, 4.0)
     client.connection.peer = silent.listener.getsockname()
-    assert not await client.is_serving(0.1)
+    assert not await client.is_server_serving(0.1)
 
 
 def test_multi_read_wire_format() -> None:
@@ -319,11 +319,11 @@ def test_multi_read_wire_format() -> None:
 def test_kazoo_errors_are_translated() -> None:
     from kazoo import exceptions
 
-    assert isinstance(bridge.translate(exceptions.NoNodeError()), bridge.NoNode)
-    assert isinstance(bridge.translate(exceptions.ConnectionLoss()), bridge.Unanswered)
-    assert isinstance(bridge.translate(exceptions.SessionExpiredError()), bridge.Unanswered)
-    assert isinstance(bridge.translate(exceptions.NoAuthError()), bridge.Denied)
-    assert isinstance(bridge.translate(exceptions.BadArgumentsError()), bridge.Failed)
+    assert isinstance(bridge.translate_kazoo_error(exceptions.NoNodeError()), bridge.NoNode)
+    assert isinstance(bridge.translate_kazoo_error(exceptions.ConnectionLoss()), bridge.Unanswered)
+    assert isinstance(bridge.translate_kazoo_error(exceptions.SessionExpiredError()), bridge.Unanswered)
+    assert isinstance(bridge.translate_kazoo_error(exceptions.NoAuthError()), bridge.Denied)
+    assert isinstance(bridge.translate_kazoo_error(exceptions.BadArgumentsError()), bridge.Failed)
 
 
 def test_requests_are_never_logged() -> None:
@@ -336,8 +336,8 @@ async def test_a_repeated_watch_reuses_one_function() -> None:
     """kazoo keeps every distinct watch function for a node. Days of polling would otherwise cause a flood of calls at a failover."""
     one = bridge.Bridge("127.0.0.1:1", 4.0, "", lambda _: None)
     wake, other = asyncio.Event(), asyncio.Event()
-    assert {one.watcher(wake.set) for _ in range(10)} == {one.watcher(wake.set)}
-    assert one.watcher(other.set) is not one.watcher(wake.set)
+    assert {one.get_watch_callback(wake.set) for _ in range(10)} == {one.get_watch_callback(wake.set)}
+    assert one.get_watch_callback(other.set) is not one.get_watch_callback(wake.set)
 
 
 def pauses_during_outage(tls: ssl.SSLContext | None, outage_s: float) -> list[float]:

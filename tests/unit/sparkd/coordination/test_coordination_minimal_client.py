@@ -30,7 +30,7 @@ def serving(*servers: Server) -> Iterator[latch_record.LatchRecord]:
 
 def delete(record: latch_record.LatchRecord, limit_s: float = DEADLINE_S, secret: str = "") -> str:
     """Run the fence's delete step and return its result."""
-    return fence._delete(record, secret, time.monotonic() + limit_s)[0]
+    return fence._delete_latch(record, secret, time.monotonic() + limit_s)[0]
 
 
 def test_the_fence_authenticates_checks_deletes_and_closes_in_order() -> None:
@@ -109,9 +109,9 @@ def test_the_fence_gives_up_at_its_time_limit_without_a_server(monkeypatch: pyte
     record = latch_record.LatchRecord(session=1, latch="/a", zookeeper=f"127.0.0.1:{port}", pid=1, start=1, boot="x")
     clock = FakeTime()
     monkeypatch.setattr(fence, "time", clock)
-    assert fence._delete(record, "", clock.monotonic() + 0.3)[0] == "given up"
+    assert fence._delete_latch(record, "", clock.monotonic() + 0.3)[0] == "given up"
     assert clock.slept_s == pytest.approx(0.3, abs=0.1)
 
 
 def test_connect_strings_support_default_ports_and_ipv6() -> None:
-    assert sorted(minimal_client.servers("a:1, b,[::1]:3,[::2]")) == [("::1", 3), ("::2", 2181), ("a", 1), ("b", 2181)]
+    assert sorted(minimal_client.shuffled_server_addresses("a:1, b,[::1]:3,[::2]")) == [("::1", 3), ("::2", 2181), ("a", 1), ("b", 2181)]

@@ -54,14 +54,14 @@ def test_a_pre_serialized_record_is_encoded_identically(record_id: str, order: i
     body = Write("driver", record_id, record).body()
     raw = records.encode("driver", record_id, order, body)
     assert raw == records.encode("driver", record_id, order, record)
-    assert records.decode(raw, "driver", records.node_name(record_id)).record == record
+    assert records.decode(raw, "driver", records.record_id_to_node_name(record_id)).record == record
     head = json.loads(raw.partition(b"\n")[0])
     assert head["sha256"] == hashlib.sha256(json.dumps([1, "driver", record_id, order]).encode() + b"\n" + body).hexdigest()
 
 
 @given(st.text(max_size=12))
 def test_plain_ids_are_not_escaped(record_id: str) -> None:
-    name = records.node_name(record_id)
+    name = records.record_id_to_node_name(record_id)
     assert name and "/" not in name and not name.startswith(".")
     if record_id and record_id.isascii() and record_id.replace("-", "a").isalnum():
         assert name == record_id

@@ -77,9 +77,9 @@ class DirectoryHarness(EngineHarness):
 
         # Force the checkpoint that a long-running leader would have done.
         directory = RecoveryDirectory(self.path, 10**6)
-        directory.load()
-        directory.begin_files()
-        directory.write_files()
+        directory.load_records()
+        directory.begin_checkpoint()
+        directory.write_checkpoint()
         file = self.path / "records" / kind / name
         return file.read_bytes() if file.exists() else None
 
@@ -109,4 +109,4 @@ def harness(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[EngineHa
 
 
 def test_the_ids_that_the_suite_corrupts_are_not_escaped() -> None:
-    assert records.node_name("cut") == "cut"
+    assert records.record_id_to_node_name("cut") == "cut"

@@ -17,7 +17,7 @@ from certificates import Authority
 from sparkd.coordination.api import Misconfigured
 from sparkd.coordination.zookeeper import latch_record
 from sparkd.coordination.zookeeper.kazoo_patches import Client
-from sparkd.coordination.zookeeper.tls import zookeeper_context
+from sparkd.coordination.zookeeper.tls import load_zookeeper_tls_context
 from sparkd.settings import RecoverySettings, TlsFiles
 from sparkd.util.tls import client_context, server_context
 
@@ -46,7 +46,7 @@ def test_select_reports_a_response_that_is_already_decrypted(sockets: tuple[ssl.
 def test_dropping_a_connection_does_not_turn_tls_off(sockets: tuple[ssl.SSLSocket, ssl.SSLSocket]) -> None:
     connection = Client("127.0.0.1:1", 4.0).connection
     connection._socket = sockets[0]
-    assert connection.drop()
+    assert connection.drop_server_connection()
     assert sockets[0].cipher() is not None
     # A TLS read would send an alert to the closed peer, which raises BrokenPipeError in newer Pythons.
     assert socket.socket.recv(sockets[1], 1) == b""
@@ -54,11 +54,11 @@ def test_dropping_a_connection_does_not_turn_tls_off(sockets: tuple[ssl.SSLSocke
 
 def test_a_missing_file_is_a_configuration_error(tmp_path: Path) -> None:
     with pytest.raises(Misconfigured, match=f"tls.caFile \\({tmp_path}/missing\\)"):
-        zookeeper_context(RecoverySettings(zookeeper_tls=TlsFiles(tmp_path / "missing")))
+        load_zookeeper_tls_context(RecoverySettings(zookeeper_tls=TlsFiles(tmp_path / "missing")))
 
 
 def record(tls: latch_record.TlsPaths | None) -> bytes:
-    return latch_record.dump(latch_record.LatchRecord.of_this_process(7, "/spark/a-latch-1", "127.0.0.1:1", tls))
+    return latch_record.serialize_record(latch_record.LatchRecord.create_for_current_process(7, "/spark/a-latch-1", "127.0.0.1:1", tls))
 
 
 @pytest.mark.parametrize("tls", [None, (None, None), (Path("/ca.pem"), None), (Path("/ca.pem"), Path("/key.pem"))])

@@ -51,13 +51,13 @@ async def test_filesystem_error_after_the_append(tmp_path: Path, monkeypatch: py
     async with leading(FilesystemEngine(RecoverySettings(mode="FILESYSTEM", directory=tmp_path))) as master:
         with monkeypatch.context() as patch:
             if fault == "lock_check":
-                patch.setattr(os, "fdatasync", lambda _: patch.setattr(Counter, "still", io_error))
+                patch.setattr(os, "fdatasync", lambda _: patch.setattr(Counter, "is_still_leader", io_error))
             elif fault == "rollback":
                 patch.setattr(os, "fdatasync", io_error)
                 patch.setattr(os, "ftruncate", io_error)
             else:
                 patch.setattr(directory, "CHECKPOINT_BYTES", 0)
-                patch.setattr(directory.RecoveryDirectory, "_close", io_error)
+                patch.setattr(directory.RecoveryDirectory, "_close_journal_file", io_error)
             await (master.store("r1", DRIVER) if fault == "close" else assert_unknown_outcome(master, DRIVER))
         assert contents(await master.engine.load()) == [DRIVER]
 
@@ -136,7 +136,7 @@ async def test_commit_fails_if_the_latch_is_deleted_while_the_transaction_is_in_
         monkeypatch.setattr(zookeeper, "multi", delete_latch_first)
         with pytest.raises(NotLeader):
             await master.store("r1", DRIVER)
-        assert not zookeeper.exists(f"{master.engine.place.kind('driver')}/d")
+        assert not zookeeper.exists(f"{master.engine.place.record_kind_path('driver')}/d")
 
 
 @pytest.mark.parametrize(("tick_s", "lease_s"), [(2.0, 45.0), (40.0, 40.0)])

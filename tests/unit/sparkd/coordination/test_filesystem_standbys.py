@@ -41,36 +41,36 @@ async def test_all_masters_list_each_other_with_the_leader_first(tmp_path: Path)
 def test_a_standby_is_listed_only_while_its_file_changes(tmp_path: Path) -> None:
     now_s = 100.0
     leader, standby = Standbys(tmp_path, lambda: now_s), Standbys(tmp_path, lambda: now_s)
-    standby.update(STANDBY, is_standby=True)
-    leader.update(LEADER, is_standby=False)
-    assert leader.running == []
+    standby.sync_address_files(STANDBY, is_standby=True)
+    leader.sync_address_files(LEADER, is_standby=False)
+    assert leader.running_standbys == []
     now_s += 1
-    standby.update(STANDBY, is_standby=True)
-    leader.update(LEADER, is_standby=False)
-    assert leader.running == [STANDBY] and leader.running[0].features == ("schedules",)
+    standby.sync_address_files(STANDBY, is_standby=True)
+    leader.sync_address_files(LEADER, is_standby=False)
+    assert leader.running_standbys == [STANDBY] and leader.running_standbys[0].features == ("schedules",)
     now_s += LISTED_S
-    leader.update(LEADER, is_standby=False)
-    assert leader.running == []
+    leader.sync_address_files(LEADER, is_standby=False)
+    assert leader.running_standbys == []
 
 
 def test_invalid_files_and_an_unusable_directory_are_ignored(tmp_path: Path) -> None:
     leader = Standbys(tmp_path, lambda: 1.0)
     for content in (b"", b"[]", b"\xff", b'{"host": 1, "port": 1, "web_ui": "", "rest": "", "features": []}'):
         (tmp_path / "other").write_bytes(content)
-        leader.update(LEADER, is_standby=False)
-        assert leader.running == []
-    Standbys(tmp_path / "other", lambda: 1.0).update(STANDBY, is_standby=True)
+        leader.sync_address_files(LEADER, is_standby=False)
+        assert leader.running_standbys == []
+    Standbys(tmp_path / "other", lambda: 1.0).sync_address_files(STANDBY, is_standby=True)
 
 
 @pytest.mark.parametrize("damage", [{"host": "c"}, {"port": 1 << 20}, {"rest": "http://b:x"}, {"web_ui": "http://["}, {"features": "x"}])
 def test_a_damaged_address_is_not_listed(tmp_path: Path, damage: dict[str, object]) -> None:
     leader = Standbys(tmp_path, lambda: 1.0)
-    Standbys(tmp_path, lambda: 1.0).update(STANDBY, is_standby=True)
-    leader.update(LEADER, is_standby=False)
+    Standbys(tmp_path, lambda: 1.0).sync_address_files(STANDBY, is_standby=True)
+    leader.sync_address_files(LEADER, is_standby=False)
     (path,) = tmp_path.iterdir()
     path.write_text(json.dumps(json.loads(path.read_text()) | damage))
-    leader.update(LEADER, is_standby=False)
-    assert leader.running == []
+    leader.sync_address_files(LEADER, is_standby=False)
+    assert leader.running_standbys == []
 
 
 def test_other_entries_do_not_hide_a_standby(tmp_path: Path) -> None:
@@ -78,9 +78,9 @@ def test_other_entries_do_not_hide_a_standby(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     leader, standby = Standbys(tmp_path, lambda: 1.0), Standbys(tmp_path, count().__next__)
     for _ in range(2):
-        standby.update(STANDBY, is_standby=True)
-        leader.update(LEADER, is_standby=False)
-    assert leader.running == [STANDBY]
+        standby.sync_address_files(STANDBY, is_standby=True)
+        leader.sync_address_files(LEADER, is_standby=False)
+    assert leader.running_standbys == [STANDBY]
 
 
 async def test_a_hung_update_delays_no_commit_and_no_election(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -90,7 +90,7 @@ async def test_a_hung_update_delays_no_commit_and_no_election(tmp_path: Path, mo
         hung.add(me)
         released.wait()
 
-    monkeypatch.setattr(Standbys, "update", hang)
+    monkeypatch.setattr(Standbys, "sync_address_files", hang)
     first, second = Master("a"), Master("b")
     try:
         for master in (first, second):

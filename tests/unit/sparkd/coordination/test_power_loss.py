@@ -14,7 +14,7 @@ from sparkd.coordination.filesystem.engine import FilesystemEngine
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch
 from sparkd.processes.files import Layout, State, load_state, save_state
-from sparkd.processes.journal import parse
+from sparkd.processes.journal import replay_journal
 from sparkd.settings import RecoverySettings, UploadSettings
 from sparkd.uploads.store import Store
 
@@ -57,23 +57,23 @@ async def test_recovery_directory_keeps_its_records_and_its_epoch(tmp_path, afte
 
 def test_checkpoint_keeps_the_records_of_the_journal_that_it_deletes(tmp_path, after_power_loss):
     store, later = RecoveryDirectory(tmp_path, 1), ("driver", "later", {})
-    store.load()
-    store.append(store.known.encode([Write(*DRIVER)]), "r1")
-    store.begin_files()
-    store.write_files()
-    store.append(store.known.encode([Write(*later)]), "r2")  # Creating the next journal makes the deletion durable.
-    store.end()
-    assert contents(RecoveryDirectory(after_power_loss(tmp_path), 2).load()) == [DRIVER, later]
+    store.load_records()
+    store.append_to_journal(store.known.encode_writes([Write(*DRIVER)]), "r1")
+    store.begin_checkpoint()
+    store.write_checkpoint()
+    store.append_to_journal(store.known.encode_writes([Write(*later)]), "r2")  # Creating the next journal makes the deletion durable.
+    store.close_journal()
+    assert contents(RecoveryDirectory(after_power_loss(tmp_path), 2).load_records()) == [DRIVER, later]
 
 
 async def test_worker_journal_keeps_its_entries_also_after_a_rewrite(tmp_path, after_power_loss):
     journal = await filled(tmp_path / "journal", 2)
-    assert list(parse((after_power_loss(tmp_path) / "journal").read_bytes())[0].entries) == [1, 2]
+    assert list(replay_journal((after_power_loss(tmp_path) / "journal").read_bytes())[0].entries) == [1, 2]
     os.truncate(journal.path, 0)
     journal.path.unlink()
-    await journal.renew()
+    await journal.rewrite_if_missing()
     await journal.close()
-    assert list(parse((after_power_loss(tmp_path) / "journal").read_bytes())[0].entries) == [1, 2]
+    assert list(replay_journal((after_power_loss(tmp_path) / "journal").read_bytes())[0].entries) == [1, 2]
 
 
 def test_worker_keeps_its_id_and_epoch(tmp_path, after_power_loss):
@@ -84,7 +84,7 @@ def test_worker_keeps_its_id_and_epoch(tmp_path, after_power_loss):
 
 def test_master_keeps_an_uploaded_file(tmp_path, after_power_loss):
     digest = hashlib.sha256(b"data").hexdigest()
-    incoming = Store(tmp_path, UploadSettings(10, 10, 0)).begin(digest, 4)
-    incoming.write(b"data")
-    incoming.commit()
+    incoming = Store(tmp_path, UploadSettings(10, 10, 0)).begin_upload(digest, 4)
+    incoming.write_chunk(b"data")
+    incoming.verify_and_commit()
     assert (after_power_loss(tmp_path) / digest).read_bytes() == b"data"

@@ -16,7 +16,7 @@ from sparkd.core.values import Policy, ProcessRef, ProcessReport, ResourceProfil
 
 
 def app(harness: CoreHarness, app_id: str) -> Application:
-    found = harness.cluster.application(app_id)
+    found = harness.cluster.find_application(app_id)
     assert found is not None
     return found
 
@@ -98,7 +98,7 @@ def test_scheduling_is_fifo_and_skips_applications_that_do_not_fit() -> None:
     assert [waiting.id for waiting in harness.cluster.waiting_applications()] == ids
     harness.add_worker("w1", cores=4)
     assert [len(app(harness, app_id).executors) for app_id in ids] == [0, 1, 0, 1]
-    assert "No worker is large enough" in " ".join(harness.cluster.explain(ids[0]))
+    assert "No worker is large enough" in " ".join(harness.cluster.explain_entity_state(ids[0]))
     harness.handle(events.UnregisterApplication(ids[1]))
     harness.sync()
     assert [len(app(harness, app_id).executors) for app_id in ids] == [0, 0, 1, 1]
@@ -135,7 +135,7 @@ def test_too_many_consecutive_failures_fail_the_application(retries: int, failin
         assert notices(harness)[-1] == ("removed", -1, "FAILED") and not harness.cluster.applications
         assert "3 consecutive executors failed" in app(harness, app_id).message and "last failure, on w2: m" in app(harness, app_id).message
         harness.failover()
-        assert app(harness, app_id).state == "FAILED" and not harness.cluster.unreadable
+        assert app(harness, app_id).state == "FAILED" and not harness.cluster.unreadable_records
 
 
 def test_the_failure_count_survives_failover_and_running_executors_or_clean_exits_prevent_failure() -> None:
@@ -342,7 +342,7 @@ def test_an_application_without_executors_waits_again() -> None:
     harness.failover()
     harness.add_worker("w1")
     assert app(harness, app_id).state == "UNKNOWN" and not app(harness, app_id).executors
-    assert "has not responded to this leader" in " ".join(harness.cluster.explain(app_id))
+    assert "has not responded to this leader" in " ".join(harness.cluster.explain_entity_state(app_id))
     harness.handle(events.ApplicationConfirmed(app_id))
     assert app(harness, app_id).state == "RUNNING" and len(app(harness, app_id).executors) == 4
 
@@ -445,7 +445,7 @@ def test_a_name_serves_as_an_id_only_once() -> None:
         harness.handle(events.UnregisterApplication(ids[-1]))
         harness.failover()
     assert ids == ["nightly", "other", "third", "nightly-3", "fourth", "fifth", "nightly-6", "nightly-3-7"]
-    assert not harness.cluster.unreadable
+    assert not harness.cluster.unreadable_records
 
 
 def test_executors_on_a_worker_without_a_record() -> None:
@@ -464,7 +464,7 @@ def test_an_executor_record_without_an_application_stays_in_the_store() -> None:
     app_id = running(harness)
     del harness.store["application", app_id]
     harness.failover()
-    assert [found.id for found in harness.cluster.unreadable] == [f"{app_id}.0", f"{app_id}.1"]
+    assert [found.id for found in harness.cluster.unreadable_records] == [f"{app_id}.0", f"{app_id}.1"]
 
 
 # --- decommissioning

@@ -11,7 +11,7 @@ import pytest
 from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
-from sparkd.core.backoff import EXCLUSION_MAX_S, HOLD_MAX_S, LASTING_S, pause_s
+from sparkd.core.backoff import EXCLUSION_MAX_S, HOLD_MAX_S, LASTING_S, backoff_delay_s
 from sparkd.core.deadlines import Deadlines
 from sparkd.core.effects import NotifyExclusion
 from sparkd.core.entities import Application, Worker
@@ -23,7 +23,7 @@ FULL = "cannot write /work/app: No space left on device"
 
 
 def app(harness: CoreHarness, app_id: str) -> Application:
-    found = harness.cluster.application(app_id)
+    found = harness.cluster.find_application(app_id)
     assert found is not None
     return found
 
@@ -73,10 +73,10 @@ def test_a_worker_where_all_executors_fail_is_excluded_and_the_application_conti
     started = live(harness, 31, broken={"w2"})
     assert started["w1"] == started["w3"] == 4 and started["w2"] < 30  # a few rounds of one executor per core
     assert app(harness, app_id).state == "RUNNING" and len(app(harness, app_id).executors) >= 8
-    assert "run on others" in known(harness, "w2").set_aside
-    reported = " ".join(harness.cluster.explain("w2"))
+    assert "run on others" in known(harness, "w2").exclusion_reason
+    reported = " ".join(harness.cluster.explain_entity_state("w2"))
     assert "is excluded from scheduling" in reported and "run on others" in reported
-    assert harness.cluster.counters["executor_failures"] == started["w2"]
+    assert harness.cluster.event_counters["executor_failures"] == started["w2"]
     assert sum(live(harness, 120, broken={"w2"}).values()) <= 8  # single trials at increasing intervals
 
 
@@ -84,11 +84,11 @@ def test_a_successful_trial_ends_the_exclusion() -> None:
     harness = workers(2)
     app_id = harness.register_app(an_app(cores=1))
     live(harness, 20, broken={"w2"})
-    assert known(harness, "w2").set_aside
+    assert known(harness, "w2").exclusion_reason
     harness.wait(lambda: known(harness, "w2").occupied)
-    assert len(known(harness, "w2").occupied) == 1 and not known(harness, "w2").usable
+    assert len(known(harness, "w2").occupied) == 1 and not known(harness, "w2").is_schedulable
     live(harness, LASTING_S + 1)
-    assert not known(harness, "w2").set_aside and len(app(harness, app_id).executors) == 8
+    assert not known(harness, "w2").exclusion_reason and len(app(harness, app_id).executors) == 8
 
 
 def test_a_failed_executor_is_replaced_on_another_worker_immediately() -> None:
@@ -97,7 +97,7 @@ def test_a_failed_executor_is_replaced_on_another_worker_immediately() -> None:
     assert [one.worker_id for one in app(harness, app_id).executors.values()] == ["w2"]
     started = live(harness, 30, broken={"w2"})
     assert started == {"w2": 1, "w1": 1} and app(harness, app_id).state == "RUNNING"
-    assert not known(harness, "w2").set_aside  # One failure does not exclude a worker.
+    assert not known(harness, "w2").exclusion_reason  # One failure does not exclude a worker.
 
 
 def test_failures_of_short_applications_count_against_the_worker() -> None:
@@ -107,10 +107,10 @@ def test_failures_of_short_applications_count_against_the_worker() -> None:
         live(harness, 2, broken={"w2"})
         harness.handle(events.UnregisterApplication(app_id))
         harness.sync()
-    assert not known(harness, "w2").set_aside
+    assert not known(harness, "w2").exclusion_reason
     harness.register_app(an_app(cores=1, max_cores=1))
     live(harness, 2, broken={"w2"})
-    assert known(harness, "w2").set_aside
+    assert known(harness, "w2").exclusion_reason
 
 
 # --- applications
@@ -125,7 +125,7 @@ def test_failures_on_one_worker_do_not_fail_the_application() -> None:
     app_id = harness.register_app(an_app(cores=4))
     live(harness, 60, broken={other})
     assert app(harness, app_id).failures > 3 and app(harness, app_id).state == "RUNNING"
-    reported = " ".join(harness.cluster.explain(app_id))
+    reported = " ".join(harness.cluster.explain_entity_state(app_id))
     assert f"failed at startup on {other}" in reported
     harness.handle(events.UnregisterApplication(busy))
     live(harness, 1, broken={other})
@@ -139,7 +139,7 @@ def test_a_broken_application_fails_without_excluding_a_worker() -> None:
     bad = [harness.register_app(an_app(cores=1, max_cores=3)) for _ in range(3)]
     started = live(harness, 60, bad_apps=bad)
     assert {app(harness, each).state for each in bad} == {"FAILED"} and sum(started.values()) <= 3 * 14
-    assert not any(worker.set_aside for worker in harness.cluster.workers.values())
+    assert not any(worker.exclusion_reason for worker in harness.cluster.workers.values())
     assert app(harness, good).state == "RUNNING" and len(app(harness, good).executors) == 3
 
 
@@ -148,7 +148,7 @@ def test_retries_on_the_only_worker_back_off() -> None:
     app_id = harness.register_app(an_app(cores=4))
     first, later = (sum(live(harness, 60, bad_apps=[app_id]).values()) for _ in range(2))
     assert 5 <= first <= 12 and later <= 3
-    assert pause_s(1) < pause_s(2) < pause_s(5) < pause_s(50) == HOLD_MAX_S
+    assert backoff_delay_s(1) < backoff_delay_s(2) < backoff_delay_s(5) < backoff_delay_s(50) == HOLD_MAX_S
 
 
 # --- workers that say why
@@ -161,15 +161,15 @@ def test_consecutive_exclusions_get_longer() -> None:
     for _ in range(9):
         cannot_start(harness, "w1")
         began = harness.time
-        assert known(harness, "w1").set_aside == FULL and not app(harness, app_id).executors
-        assert f"w1 is excluded: {FULL}" in " ".join(harness.cluster.explain(app_id))
+        assert known(harness, "w1").exclusion_reason == FULL and not app(harness, app_id).executors
+        assert f"w1 is excluded: {FULL}" in " ".join(harness.cluster.explain_entity_state(app_id))
         harness.wait(lambda: app(harness, app_id).executors)
         assert len(app(harness, app_id).executors) == 1
         pauses.append(harness.time - began)
     assert pauses[:3] == [FIRST_EXCLUSION_S, 2 * FIRST_EXCLUSION_S, 4 * FIRST_EXCLUSION_S] and pauses[-1] == EXCLUSION_MAX_S
     assert app(harness, app_id).failures == 0 and app(harness, app_id).state == "RUNNING"
     live(harness, LASTING_S + 1)
-    assert not known(harness, "w1").set_aside and len(app(harness, app_id).executors) == 4
+    assert not known(harness, "w1").exclusion_reason and len(app(harness, app_id).executors) == 4
 
 
 def test_a_driver_that_cannot_be_started_goes_elsewhere() -> None:
@@ -179,7 +179,7 @@ def test_a_driver_that_cannot_be_started_goes_elsewhere() -> None:
     cannot_start(harness, first)
     assert harness.driver(driver_id).worker_id not in ("", first) and harness.driver(driver_id).attempt == 2
     harness.sync()
-    assert known(harness, first).set_aside == FULL and harness.driver(driver_id).state == "RUNNING"
+    assert known(harness, first).exclusion_reason == FULL and harness.driver(driver_id).state == "RUNNING"
 
 
 @pytest.mark.parametrize("reports_running", [False, True])
@@ -194,7 +194,7 @@ def test_a_driver_that_fills_every_disk_does_not_keep_all_workers_excluded(repor
             tries += 1
             driver = harness.driver(driver_id)
             if reports_running:
-                harness.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.ref, "RUNNING", 1, 512)))
+                harness.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.process_ref, "RUNNING", 1, 512)))
             cannot_start(harness, driver.worker_id)
         due = harness.cluster.next_deadline()
         assert due is not None
@@ -204,7 +204,7 @@ def test_a_driver_that_fills_every_disk_does_not_keep_all_workers_excluded(repor
         harness.handle(events.Tick())
     assert 4 <= tries <= 14
     assert "w" in harness.driver(harness.submit(a_driver())).worker_id or any(known(harness, name).aside for name in harness.workers)
-    assert "is waiting for 1 core(s)" in " ".join(harness.cluster.explain(driver_id))
+    assert "is waiting for 1 core(s)" in " ".join(harness.cluster.explain_entity_state(driver_id))
     assert harness.kill(driver_id).ok and harness.driver(driver_id).state == "KILLED"
 
 
@@ -217,7 +217,7 @@ def test_an_unhealthy_worker_gets_no_work_until_it_recovers() -> None:
     app_id, driver_id = harness.register_app(), harness.submit()
     assert not app(harness, app_id).executors and harness.driver(driver_id).state == "SUBMITTED"
     for entity in (app_id, driver_id, "w1"):
-        assert why in " ".join(harness.cluster.explain(entity))
+        assert why in " ".join(harness.cluster.explain_entity_state(entity))
     worker.info = info
     harness.connect(worker)
     assert app(harness, app_id).executors and harness.driver(driver_id).state == "RUNNING"
@@ -255,23 +255,26 @@ def test_an_excluded_worker_is_notified_and_a_failed_start_reports_no_lost_host(
     assert [notice.host for notice in harness.notices if notice.state == "LOST"] == [""]
     harness.wait(lambda: app(harness, app_id).executors)
     live(harness, LASTING_S - 2)
-    assert known(harness, "w1").set_aside
-    harness.wait(lambda: not known(harness, "w1").set_aside)
+    assert known(harness, "w1").exclusion_reason
+    harness.wait(lambda: not known(harness, "w1").exclusion_reason)
     assert NotifyExclusion("w1", "") in harness.last.effects
 
 
 @pytest.mark.parametrize("again", [3.0, 1.0])
 def test_a_deadline_fires_once_at_the_time_set_last(again: float) -> None:
     deadlines: Deadlines[tuple[str]] = Deadlines()
-    assert deadlines.next() is None and deadlines.take(9.0) is None
-    deadlines.set(("a",), 2.0)
-    deadlines.set(("b",), 2.5)
-    deadlines.set(("a",), again)
-    assert deadlines.next() == min(again, 2.5) and deadlines.take(0.5) is None
-    assert [deadlines.take(9.0), deadlines.take(9.0), deadlines.take(9.0)] == [*sorted([("a",), ("b",)], reverse=again > 2), None]
-    deadlines.set(("a",), 1.0)
-    deadlines.drop(("a",))
-    assert deadlines.next() is None
+    assert deadlines.earliest_deadline() is None and deadlines.pop_expired_key(9.0) is None
+    deadlines.set_deadline(("a",), 2.0)
+    deadlines.set_deadline(("b",), 2.5)
+    deadlines.set_deadline(("a",), again)
+    assert deadlines.earliest_deadline() == min(again, 2.5) and deadlines.pop_expired_key(0.5) is None
+    assert [deadlines.pop_expired_key(9.0), deadlines.pop_expired_key(9.0), deadlines.pop_expired_key(9.0)] == [
+        *sorted([("a",), ("b",)], reverse=again > 2),
+        None,
+    ]
+    deadlines.set_deadline(("a",), 1.0)
+    deadlines.cancel_deadline(("a",))
+    assert deadlines.earliest_deadline() is None
 
 
 def test_executors_that_exceed_their_memory_limit_do_not_count_against_the_worker() -> None:
@@ -286,8 +289,8 @@ def test_executors_that_exceed_their_memory_limit_do_not_count_against_the_worke
     worker.entry = over_limit  # type: ignore[method-assign]
     app_id = harness.register_app(an_app(cores=1))
     assert live(harness, 31, broken={"w2"})["w2"] > 12
-    assert not known(harness, "w2").set_aside
-    assert sum("failed on w2: over its memory limit." in sentence for sentence in harness.cluster.explain(app_id)) == 1
+    assert not known(harness, "w2").exclusion_reason
+    assert sum("failed on w2: over its memory limit." in sentence for sentence in harness.cluster.explain_entity_state(app_id)) == 1
 
 
 def separate(count: int) -> CoreHarness:
@@ -301,7 +304,7 @@ def test_one_users_failing_executors_do_not_exclude_a_worker() -> None:
     harness = separate(2)
     harness.register_app(dataclasses.replace(an_app(cores=1), owner="bob"))
     assert live(harness, 31, broken={"w2"})["w2"] > 12
-    assert not known(harness, "w2").set_aside
+    assert not known(harness, "w2").exclusion_reason
 
 
 def test_only_the_failed_starts_of_two_users_exclude_a_worker() -> None:
@@ -311,7 +314,7 @@ def test_only_the_failed_starts_of_two_users_exclude_a_worker() -> None:
     cannot_start(harness, "w1")
     app_id = harness.register_app(dataclasses.replace(an_app(cores=1), owner="bob"))
     cannot_start(harness, "w1")
-    assert not known(harness, "w1").set_aside and not app(harness, app_id).executors
+    assert not known(harness, "w1").exclusion_reason and not app(harness, app_id).executors
     harness.submit(a_driver(owner="alice"))
     cannot_start(harness, "w1")
-    assert FULL in known(harness, "w1").set_aside
+    assert FULL in known(harness, "w1").exclusion_reason

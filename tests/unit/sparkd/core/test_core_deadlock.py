@@ -8,9 +8,9 @@ import pytest
 from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
-from sparkd.core.crash_loop import in_crash_loop
+from sparkd.core.crash_loop import is_in_crash_loop
 from sparkd.core.entities import Driver
-from sparkd.core.scheduling.deadlock import executor_of
+from sparkd.core.scheduling.deadlock import first_executor_request
 from sparkd.core.values import Policy, ProcessReport, Queue
 
 
@@ -27,7 +27,7 @@ def submit(harness: CoreHarness, count: int = 1, **more: Any) -> list[str]:
 
 
 def explained(harness: CoreHarness, entity_id: str) -> str:
-    return " ".join(harness.cluster.explain(entity_id))
+    return " ".join(harness.cluster.explain_entity_state(entity_id))
 
 
 @pytest.mark.parametrize(
@@ -48,14 +48,14 @@ def explained(harness: CoreHarness, entity_id: str) -> str:
 def test_a_driver_starts_together_with_its_first_executor(policy: dict[str, Any], submission: dict[str, Any], started: int) -> None:
     harness = four_cores(**policy)
     submit(harness, 6, **submission)
-    assert harness.cluster.waiting_count == 6 - started
+    assert harness.cluster.queued_driver_count == 6 - started
 
 
 @pytest.mark.parametrize(
     ("text", "memory_mb"), [("2g", 2048), ("2GB", 2048), ("512", 512), (" 1536m ", 1536), ("2097152k", 2048), ("", 1024), ("1.5g", 1024)]
 )
 def test_the_executor_memory_is_read_as_spark_reads_it(text: str, memory_mb: int) -> None:
-    executor = executor_of(Driver("d", 0, a_driver(kind="jvm", properties={"spark.executor.memory": text}), 0))
+    executor = first_executor_request(Driver("d", 0, a_driver(kind="jvm", properties={"spark.executor.memory": text}), 0))
     assert executor is not None and executor.memory_mb == memory_mb
 
 
@@ -79,7 +79,7 @@ def test_a_driver_leaves_the_gpu_for_its_executor() -> None:
     harness = CoreHarness()
     harness.add_worker("w1", 8, 8192, resources={"gpu": ("0", "1")})
     submit(harness, 2, resource_amounts={"gpu": 1}, properties={"spark.executor.resource.gpu.amount": "1"})
-    assert harness.cluster.waiting_count == 1
+    assert harness.cluster.queued_driver_count == 1
 
 
 def test_a_supervised_driver_is_relaunched_into_the_last_free_core() -> None:
@@ -98,13 +98,16 @@ def test_a_new_leader_applies_the_rule_to_the_stored_drivers() -> None:
     submit(harness, 5)
     harness.failover()
     harness.connect(harness.workers["w1"])
-    assert harness.cluster.waiting_count == 3 and [one.purpose for one in harness.cluster.reservations()] == ["first executor"] * 2
+    assert (
+        harness.cluster.queued_driver_count == 3
+        and [one.purpose for one in harness.cluster.reservation_statuses()] == ["first executor"] * 2
+    )
 
 
 def test_a_deadlock_from_sizes_chosen_at_run_time_is_named() -> None:
     harness = four_cores()
     *running, queued = submit(harness, 4)
-    harness.wait(lambda: harness.cluster.waiting_count == 1)  # The first two reservations expire.
+    harness.wait(lambda: harness.cluster.queued_driver_count == 1)  # The first two reservations expire.
     harness.sync()
     apps = [harness.register_app(an_app(cores=2, driver_id=driver_id)) for driver_id in running[:2]]
     assert "Deadlock" not in explained(harness, apps[0]), "the third driver can still finish"
@@ -130,9 +133,9 @@ def test_a_crash_loop_is_detected_across_failovers_and_ends_with_a_long_run(inte
     (driver_id,) = submit(harness, supervise=True)
     for runs, interval_s in enumerate((0, *intervals_s), 1):
         harness.time += interval_s
-        report = ProcessReport(harness.driver(driver_id).ref, "RUNNING", 1, 512, started_ms=harness.now.wall_ms, runs=runs)
+        report = ProcessReport(harness.driver(driver_id).process_ref, "RUNNING", 1, 512, started_ms=harness.now.wall_ms, runs=runs)
         harness.handle(events.ProcessChanged("w1", report))
     harness.failover()
-    assert in_crash_loop(harness.driver(driver_id), harness.now.wall_ms) is looping
+    assert is_in_crash_loop(harness.driver(driver_id), harness.now.wall_ms) is looping
     assert ("crash loop" in explained(harness, driver_id)) is looping
-    assert not in_crash_loop(harness.driver(driver_id), harness.now.wall_ms + 2 * 3_600_000)
+    assert not is_in_crash_loop(harness.driver(driver_id), harness.now.wall_ms + 2 * 3_600_000)

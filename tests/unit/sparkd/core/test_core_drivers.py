@@ -42,7 +42,7 @@ def test_a_submission_is_queued_numbered_and_stored_with_its_counter() -> None:
     assert [(write.kind, write.id) for write in made.last.writes] == [("meta", "counters"), ("driver", first)]
     assert (first, made.submit()) == ("driver-20231114223000-0000", "driver-20231114223000-0001")
     assert made.answers[-1].message == "Driver successfully submitted as driver-20231114223000-0001"
-    assert [made.driver(first).state, made.cluster.waiting_count] == ["SUBMITTED", 2]
+    assert [made.driver(first).state, made.cluster.queued_driver_count] == ["SUBMITTED", 2]
 
 
 def test_a_request_id_is_deduplicated_across_failovers_and_history_trimming() -> None:
@@ -54,11 +54,11 @@ def test_a_request_id_is_deduplicated_across_failovers_and_history_trimming() ->
     made.kill(first)
     for _ in range(3):
         made.kill(made.submit())
-    assert made.cluster.driver(first) is None
+    assert made.cluster.find_driver(first) is None
     assert made.submit(request_id="r") == first
     made.failover()
     assert made.submit(request_id="r") == first
-    assert made.cluster.counters["duplicate_submissions"] == 1
+    assert made.cluster.event_counters["duplicate_submissions"] == 1
 
 
 def test_forgotten_requests_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -140,7 +140,9 @@ def test_the_driver_id_can_serve_as_the_application_name() -> None:
 @pytest.mark.parametrize(("state", "code"), [("FINISHED", 0), ("FAILED", 3), ("KILLED", None), ("ERROR", None)])
 def test_the_final_state_comes_from_the_worker_report(state: str, code: int | None) -> None:
     made, driver_id = started(environment={"SECRET": "x"}, properties={"spark.k": "v"})
-    report = ProcessReport(made.driver(driver_id).ref, state, 1, 512, seq=7, started_ms=5, ended_ms=9, exit_code=code, message="why")
+    report = ProcessReport(
+        made.driver(driver_id).process_ref, state, 1, 512, seq=7, started_ms=5, ended_ms=9, exit_code=code, message="why"
+    )
     outcome = made.handle(events.ProcessChanged("w1", report))
     driver = made.driver(driver_id)
     assert (driver.state, driver.exit_code, driver.message, driver.ended_ms, driver.worker_id) == (state, code, "why", 9, "w1")
@@ -148,23 +150,23 @@ def test_the_final_state_comes_from_the_worker_report(state: str, code: int | No
     assert made.cluster.workers["w1"].cores_used == 0 and not made.cluster.drivers
     assert "SECRET" not in made.store["driver", driver_id] and "spark.k" not in made.store["driver", driver_id]
     assert made.handle(events.ProcessChanged("w1", report)).writes == ()  # A repeated report changes nothing.
-    late = ProcessReport(driver.ref, "FINISHED" if code != 0 else "FAILED", 1, 512, seq=8)
+    late = ProcessReport(driver.process_ref, "FINISHED" if code != 0 else "FAILED", 1, 512, seq=8)
     assert made.handle(events.ProcessChanged("w1", late)).writes == () and made.driver(driver_id).state == state
 
 
 def test_restarts_within_an_attempt_are_recorded() -> None:
     made, driver_id = started(supervise=True)
-    made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).ref, "RUNNING", 1, 512, seq=9, runs=4)))
+    made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).process_ref, "RUNNING", 1, 512, seq=9, runs=4)))
     made.failover()
     assert made.driver(driver_id).runs == 4
-    assert "has been started 4 times" in " ".join(made.cluster.explain(driver_id))
+    assert "has been started 4 times" in " ".join(made.cluster.explain_entity_state(driver_id))
 
 
 def test_a_report_with_an_unknown_state_is_acknowledged_and_ignored() -> None:
     made, driver_id = started()
-    outcome = made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).ref, "DANCING", 1, 512, seq=9)))
+    outcome = made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).process_ref, "DANCING", 1, 512, seq=9)))
     assert outcome.effects == (AckJournal("w1", 9),) and made.driver(driver_id).state == "RUNNING"
-    assert made.cluster.counters["refused_reports"] == 1 and "DANCING" in outcome.transitions[0].cause
+    assert made.cluster.event_counters["refused_reports"] == 1 and "DANCING" in outcome.transitions[0].cause
 
 
 # --- launching
@@ -213,7 +215,7 @@ def test_running_drivers_follow_a_worker_that_lost_its_id(supervise: bool, port:
     old = made.workers["w1"]
     made.disconnect(old)
     for other in (ended, again):  # These drivers exit while the worker is down.
-        old.running.pop(made.driver(other).ref)
+        old.running.pop(made.driver(other).process_ref)
     new = made.add_worker("w2", connect=False, port=port)
     new.running = dict(old.running)  # The worker lost its state but found its running processes.
     made.connect(new)
@@ -222,7 +224,7 @@ def test_running_drivers_follow_a_worker_that_lost_its_id(supervise: bool, port:
     assert [effect.ref for effect in made.last.effects if isinstance(effect, EndProcess | LaunchDriver)] == [ProcessRef("driver", again, 2)]
     assert made.driver(ended).state == "ERROR" and "has lost its id" in made.driver(ended).message
     made.pass_time(1000)  # The old worker id times out and is removed.
-    made.exit(new, driver.ref, 0)
+    made.exit(new, driver.process_ref, 0)
     made.sync()
     assert made.driver(driver_id).state == "FINISHED"
 
@@ -253,7 +255,7 @@ def test_killing_a_queued_driver() -> None:
     driver_id = made.submit()
     answer = made.kill(driver_id)
     assert (answer.ok, answer.message, answer.id) == (True, f"Kill request for {driver_id} submitted", driver_id)
-    assert made.driver(driver_id).state == "KILLED" and made.cluster.waiting_count == 0
+    assert made.driver(driver_id).state == "KILLED" and made.cluster.queued_driver_count == 0
 
 
 @pytest.mark.parametrize("give_up", [False, True])
@@ -292,7 +294,7 @@ def test_an_exit_before_the_kill_arrives_keeps_its_result() -> None:
     made, driver_id = started()
     made.disconnect(made.workers["w1"])
     made.kill(driver_id)
-    made.exit(made.workers["w1"], made.driver(driver_id).ref, 0)
+    made.exit(made.workers["w1"], made.driver(driver_id).process_ref, 0)
     made.connect(made.workers["w1"])
     assert made.driver(driver_id).state == "FINISHED"
 
@@ -326,7 +328,7 @@ def test_kill_with_give_up() -> None:
     answer = made.kill(driver_id, give_up=True)
     assert answer.ok and "marked as killed" in answer.message
     assert made.driver(driver_id).state == "KILLED"
-    made.exit(made.workers["w1"], made.driver(driver_id).ref, 0)
+    made.exit(made.workers["w1"], made.driver(driver_id).process_ref, 0)
     made.connect(made.workers["w1"])
     assert made.driver(driver_id).state == "KILLED"  # A terminal state never changes.
 
@@ -337,7 +339,7 @@ def test_a_driver_marked_as_killed_is_killed_when_its_worker_reconnects() -> Non
     made.kill(driver_id, give_up=True)
     outcome = made.connect(made.workers["w1"])
     accepted = outcome.effects[0]
-    assert isinstance(accepted, AcceptWorker) and accepted.drop == (made.driver(driver_id).ref,)
+    assert isinstance(accepted, AcceptWorker) and accepted.drop == (made.driver(driver_id).process_ref,)
     assert made.cluster.workers["w1"].cores_used == 1
     made.sync()
     assert made.cluster.workers["w1"].cores_used == 0 and not made.workers["w1"].running
@@ -405,7 +407,7 @@ def test_unsupervised_work_on_a_lost_worker_waits_for_its_journal(code: int | No
     if failover:
         made.failover()
     if code is not None:
-        made.exit(made.workers["w1"], made.driver(driver_id).ref, code)
+        made.exit(made.workers["w1"], made.driver(driver_id).process_ref, code)
     made.pass_time(3600)  # no longer listed
     assert "w1" not in made.cluster.workers and made.driver(driver_id).state == "UNKNOWN"
     made.connect(made.workers["w1"])
@@ -425,14 +427,14 @@ def test_driver_state_after_its_host_rebooted(supervise: bool, state: str, attem
 def test_a_killed_driver_whose_worker_stopped_meanwhile_is_killed() -> None:
     made, driver_id = started(supervise=True)
     made.kill(driver_id)
-    made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).ref, "RELAUNCHING", 1, 512, seq=9)))
+    made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).process_ref, "RELAUNCHING", 1, 512, seq=9)))
     assert made.driver(driver_id).state == "KILLED"
 
 
 @pytest.mark.parametrize("state", ["RELAUNCHING", "FAILED"])
 def test_an_unsupervised_driver_is_never_relaunched(state: str) -> None:
     made, driver_id = started()
-    made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).ref, state, 1, 512, seq=9)))
+    made.handle(events.ProcessChanged("w1", ProcessReport(made.driver(driver_id).process_ref, state, 1, 512, seq=9)))
     assert made.driver(driver_id).state == "FAILED"
 
 
@@ -481,7 +483,7 @@ def test_only_its_own_worker_can_report_the_result_of_a_lost_attempt() -> None:
     made.add_worker("w2", cores=1)
     lose(made)
     made.handle(events.ProcessChanged("w2", ProcessReport(ProcessRef("driver", driver_id, 1), "FINISHED", 3, 512, seq=1, exit_code=0)))
-    assert made.driver(driver_id).state == "RELAUNCHING" and made.cluster.counters["stale_reports"] == 1
+    assert made.driver(driver_id).state == "RELAUNCHING" and made.cluster.event_counters["stale_reports"] == 1
 
 
 def test_worker_usage_is_recovered_before_registration_and_cleared_when_dead() -> None:
@@ -494,7 +496,7 @@ def test_worker_usage_is_recovered_before_registration_and_cleared_when_dead() -
 
 def test_a_long_message_is_truncated() -> None:
     made, driver_id = started()
-    report = ProcessReport(made.driver(driver_id).ref, "ERROR", 1, 512, seq=7, message="x" * 100_000)
+    report = ProcessReport(made.driver(driver_id).process_ref, "ERROR", 1, 512, seq=7, message="x" * 100_000)
     made.handle(events.ProcessChanged("w1", report))
     assert len(made.store["driver", driver_id]) < 5_000 and made.driver(driver_id).message.endswith("x...")
 
@@ -548,7 +550,7 @@ def test_history_is_in_completion_order_even_if_the_clock_changes() -> None:
 def test_an_unregistered_worker_is_asked_to_register() -> None:
     made, driver_id = started()
     lose(made)
-    report = ProcessReport(made.driver(driver_id).ref, "FINISHED", 1, 512, seq=9)
+    report = ProcessReport(made.driver(driver_id).process_ref, "FINISHED", 1, 512, seq=9)
     for event in (events.WorkerHeartbeat("w1"), events.ProcessChanged("w1", report), events.WorkerDecommissioned("w1")):
         outcome = made.handle(event)
         assert outcome.effects == (ReregisterWorker("w1", "already marked DEAD"),) and not outcome.writes
@@ -598,7 +600,7 @@ def test_a_disconnected_worker_gets_no_new_work() -> None:
     made.disconnect(made.workers["w1"])
     driver_id = made.submit()
     assert made.driver(driver_id).state == "SUBMITTED"
-    assert "No worker is ALIVE (w1 UNKNOWN)." in made.cluster.explain(driver_id)
+    assert "No worker is ALIVE (w1 UNKNOWN)." in made.cluster.explain_entity_state(driver_id)
 
 
 @pytest.mark.parametrize("supervise", [True, False])
@@ -638,7 +640,7 @@ def test_a_decommissioned_worker_keeps_its_drivers_and_takes_no_more() -> None:
     queued = made.submit()
     assert (made.driver(driver_id).state, made.driver(queued).state) == ("RUNNING", "SUBMITTED")
     assert json.loads(made.store["worker", "w1"])["state"] == "DECOMMISSIONED"
-    made.exit(made.workers["w1"], made.driver(driver_id).ref, 0)
+    made.exit(made.workers["w1"], made.driver(driver_id).process_ref, 0)
     made.sync()
     assert made.driver(driver_id).state == "FINISHED" and made.driver(queued).state == "SUBMITTED"
 
@@ -662,7 +664,7 @@ def test_undecodable_records_stay_in_the_store() -> None:
     made.store["meta", "forgotten-x"] = "{}"
     before = dict(made.store)
     made.failover()
-    why = {(found.kind, found.id): found.why for found in made.cluster.unreadable}
+    why = {(found.kind, found.id): found.why for found in made.cluster.unreadable_records}
     assert set(why) == {("driver", "bad"), ("driver", "other"), ("tree", "x"), ("meta", "forgotten-x")}
     assert "missing" in why["driver", "bad"] and "but is stored as 'other'" in why["driver", "other"]
     assert list(made.cluster.drivers) == [good] and made.store == before
@@ -670,7 +672,7 @@ def test_undecodable_records_stay_in_the_store() -> None:
 
 def refuses(made: CoreHarness, worker_id: str, driver_id: str) -> None:
     """Let a worker report that it cannot start a driver because its disk is full."""
-    ref = made.driver(driver_id).ref
+    ref = made.driver(driver_id).process_ref
     made.workers[worker_id].inbox.clear()
     made.handle(events.ProcessChanged(worker_id, ProcessReport(ref, "SUBMITTED", 1, 512, message="cannot write: No space left on device")))
 

@@ -64,7 +64,7 @@ def with_driver(policy: Policy | None = None, **more: object) -> tuple[CoreHarne
 
 
 def an_application(harness: CoreHarness, **more: object) -> Application:
-    found = harness.cluster.application(harness.register_app(an_app(address="h:1", **more)))  # type: ignore[arg-type]
+    found = harness.cluster.find_application(harness.register_app(an_app(address="h:1", **more)))  # type: ignore[arg-type]
     assert found is not None
     return found
 
@@ -232,13 +232,13 @@ def test_a_non_jvm_driver_waits_for_a_sparkd_worker() -> None:
     jar = harness.submit(a_driver(1, kind="jvm"))
     assert jvm.take() == [ProcessRef("driver", jar, 1)]
     reported = "It is waiting for a sparkd worker. All available workers are Apache Spark Workers, which can run only jars."
-    assert all(reported in harness.cluster.explain(one) for one in waiting)
+    assert all(reported in harness.cluster.explain_entity_state(one) for one in waiting)
     harness.failover()
     jvm.register()
     assert not launched(harness)
     harness.add_worker("w1", cores=1)
     assert [harness.driver(one).worker_id for one in waiting] == ["w1", ""]
-    assert "1 of 1 ALIVE worker(s) are large enough, but all are busy" in " ".join(harness.cluster.explain(waiting[1]))
+    assert "1 of 1 ALIVE worker(s) are large enough, but all are busy" in " ".join(harness.cluster.explain_entity_state(waiting[1]))
 
 
 # --- executors

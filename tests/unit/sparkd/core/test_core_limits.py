@@ -66,7 +66,7 @@ def test_running_drivers_do_not_count_as_queued_and_are_requeued_past_the_limit(
     assert len(fill(harness, a_driver(supervise=True))) == 6
     harness.disconnect(worker)
     harness.pass_time(61)
-    assert harness.cluster.waiting_count == 6
+    assert harness.cluster.queued_driver_count == 6
 
 
 def test_a_full_store_rejects_only_new_drivers() -> None:
@@ -94,7 +94,7 @@ def test_the_oldest_history_is_evicted_before_a_driver_is_rejected() -> None:
         harness.kill(driver_id)
     harness.time += 61
     harness.submit(large(250))
-    assert harness.cluster.application(app_id) is None and list(harness.cluster.completed_drivers) == old[2:]
+    assert harness.cluster.find_application(app_id) is None and list(harness.cluster.completed_drivers) == old[2:]
     assert harness.submit(large(), "r0") == old[0]
     assert len(fill(harness, large())) == 6 and not harness.cluster.completed_drivers
 
@@ -227,7 +227,7 @@ def test_one_step_rewrites_only_a_few_large_records(request_: str) -> None:
         harness.add_worker(cores=64, memory_mb=65536)
     assert sum(len(write.body()) for write in harness.last.writes) < 2 * MIB
     harness.settle()
-    assert harness.cluster.waiting_count == 0
+    assert harness.cluster.queued_driver_count == 0
 
 
 def test_killall_starts_no_queued_driver_and_spares_later_submissions() -> None:

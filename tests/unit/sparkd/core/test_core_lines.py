@@ -14,7 +14,7 @@ from sparkd.core.values import Policy
 
 
 def where(harness: CoreHarness, app_id: str) -> list[str]:
-    found = harness.cluster.application(app_id)
+    found = harness.cluster.find_application(app_id)
     assert isinstance(found, Application)
     return sorted(executor.worker_id for executor in found.executors.values())
 
@@ -78,17 +78,17 @@ def test_a_worker_that_changes_its_spark_version_unblocks_waiting_work() -> None
 def test_explain_names_the_missing_spark_version() -> None:
     harness = CoreHarness()
     app_id, driver_id = harness.register_app(an_app(spark_line="3.5")), harness.submit(a_driver(spark_line="3.5"))
-    assert "No worker is ALIVE." in harness.cluster.explain(app_id)
+    assert "No worker is ALIVE." in harness.cluster.explain_entity_state(app_id)
     worker = harness.add_worker("w1")
     for entity in (app_id, driver_id):
-        assert "It is waiting for a worker with Spark 3.5; the workers have no Spark." in harness.cluster.explain(entity)
+        assert "It is waiting for a worker with Spark 3.5; the workers have no Spark." in harness.cluster.explain_entity_state(entity)
     worker.info = replace(worker.info, spark_lines=("4.10", "4.3"))
     harness.connect(worker)
     for entity in (app_id, driver_id):
-        assert "It is waiting for a worker with Spark 3.5; the workers have 4.3, 4.10." in harness.cluster.explain(entity)
+        assert "It is waiting for a worker with Spark 3.5; the workers have 4.3, 4.10." in harness.cluster.explain_entity_state(entity)
     harness.add_worker("w2", cores=1, memory_mb=100, spark_lines=("3.5",))
     for entity in (app_id, driver_id):
-        assert "at most 1 core(s) and 100 MiB" in " ".join(harness.cluster.explain(entity))
+        assert "at most 1 core(s) and 100 MiB" in " ".join(harness.cluster.explain_entity_state(entity))
 
 
 def test_work_for_an_unavailable_spark_version_causes_no_searches(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -97,26 +97,30 @@ def test_work_for_an_unavailable_spark_version_causes_no_searches(monkeypatch: p
         harness.add_worker(f"w{number}", spark_lines=("4.3",))
     waiting = [harness.submit(a_driver(spark_line="3.5")) for _ in range(20)]
     looked: list[str] = []
-    search = CapacityIndex.next_round_robin
+    search = CapacityIndex.next_round_robin_worker_index
 
     def count(self: CapacityIndex, shape: tuple[int, int, str], position: int) -> int:
         looked.append(shape[2])
         return search(self, shape, position)
 
-    monkeypatch.setattr(CapacityIndex, "next_round_robin", count)
+    monkeypatch.setattr(CapacityIndex, "next_round_robin_worker_index", count)
     driver_id = harness.submit(a_driver(spark_line="4.3"))
     harness.handle(events.KillDriver(1, driver_id))
     harness.sync()
     harness.add_worker("w9", spark_lines=("4.3",))
-    assert looked == ["4.3"] and len(waiting) == harness.cluster.waiting_count
+    assert looked == ["4.3"] and len(waiting) == harness.cluster.queued_driver_count
 
 
 def test_a_version_that_all_workers_have_needs_no_separate_tree() -> None:
     index = CapacityIndex(dict.fromkeys("abc", ("4.3",)))
-    index.set("b", 4, 4)
-    assert index.fitting((1, 1, "4.3")) == [1] and not index._filtered
-    index.add("d")
-    index.set("d", 4, 4)
-    assert index.fitting((1, 1, "4.3")) == [1] and index.fitting((1, 1, "")) == [1, 3] and list(index._filtered) == [("4.3", ())]
-    index.discard("d")
-    assert index.fitting((1, 1, "4.3")) == [1] and not index._filtered
+    index.set_free_capacity("b", 4, 4)
+    assert index.fitting_worker_indexes((1, 1, "4.3")) == [1] and not index._filtered
+    index.add_worker("d")
+    index.set_free_capacity("d", 4, 4)
+    assert (
+        index.fitting_worker_indexes((1, 1, "4.3")) == [1]
+        and index.fitting_worker_indexes((1, 1, "")) == [1, 3]
+        and list(index._filtered) == [("4.3", ())]
+    )
+    index.remove_worker("d")
+    assert index.fitting_worker_indexes((1, 1, "4.3")) == [1] and not index._filtered

@@ -86,7 +86,7 @@ class Rough(RuleBasedStateMachine):
             for ref in worker.running if worker.connected else ():
                 if ref.kind == "driver":
                     driver = cluster.drivers[ref.owner]
-                    assert driver.ref == ref and driver.worker_id == worker.info.id and not driver.kill_requested
+                    assert driver.process_ref == ref and driver.worker_id == worker.info.id and not driver.kill_requested
                 else:
                     assert cluster.applications[ref.owner].executors[ref.number].worker_id == worker.info.id
 
@@ -190,7 +190,7 @@ class Rough(RuleBasedStateMachine):
         order = [driver.id for driver in self.harness.cluster.waiting_drivers()]
         history = list(self.harness.cluster.completed_drivers)
         self.harness.failover()
-        assert not self.harness.cluster.unreadable
+        assert not self.harness.cluster.unreadable_records
         assert before == {driver.id: (driver.state, driver.attempt, driver.worker_id) for driver in self.harness.cluster.drivers.values()}
         assert order == [driver.id for driver in self.harness.cluster.waiting_drivers()]
         assert history == list(self.harness.cluster.completed_drivers)
@@ -259,7 +259,7 @@ class Rough(RuleBasedStateMachine):
         for app in cluster.applications.values():
             record = json.loads(store["application", app.id])
             assert (record["next_executor"], record["failures"]) == (app.next_executor, app.failures)
-            assert app.cores_granted == sum(one.cores for one in app.executors.values() if one.counted)
+            assert app.cores_granted == sum(one.cores for one in app.executors.values() if one.counts_toward_limits)
 
     @invariant()
     def ends_are_final_and_true(self) -> None:
@@ -286,15 +286,17 @@ class Rough(RuleBasedStateMachine):
         self.harness.settle()
         cluster = self.harness.cluster
         waiting = cluster.waiting_drivers()
-        assert [driver.number for driver in waiting] == sorted(driver.number for driver in cluster.drivers.values() if driver.state.queued)
-        reserved = {one.worker_id for one in cluster.reservations()}
-        assert {one.purpose for one in cluster.reservations()} <= {"freed capacity"}
-        usable = [worker for worker in cluster.workers.values() if worker.usable and worker.id not in reserved]
+        assert [driver.number for driver in waiting] == sorted(
+            driver.number for driver in cluster.drivers.values() if driver.state.is_queued
+        )
+        reserved = {one.worker_id for one in cluster.reservation_statuses()}
+        assert {one.purpose for one in cluster.reservation_statuses()} <= {"freed capacity"}
+        usable = [worker for worker in cluster.workers.values() if worker.is_schedulable and worker.id not in reserved]
         for driver in waiting:
-            assert not any(has_capacity(one, driver.shape, driver.description.resource_amounts) for one in usable), driver.id
+            assert not any(has_capacity(one, driver.cores_and_memory_mb, driver.description.resource_amounts) for one in usable), driver.id
         for app in cluster.waiting_applications():
-            if cluster._state.is_parked(app.id, 0):  # A postponed demand must have a deadline.
-                assert cluster._state.deadlines.due(("application", app.id, 0)) is not None
+            if cluster._state.is_demand_postponed(app.id, 0):  # A postponed demand must have a deadline.
+                assert cluster._state.deadlines.get_deadline(("application", app.id, 0)) is not None
                 continue
             profile = app.description.profile
             size = (profile.cores or 1, profile.memory_mb)
@@ -333,7 +335,9 @@ def has_capacity(worker: Worker, size: tuple[int, int], amounts: Mapping[str, in
 
 
 def fits(driver: Driver, cores: int) -> bool:
-    return driver.shape[0] <= cores and driver.shape[1] <= cores * 512 and not driver.description.resource_amounts
+    return (
+        driver.cores_and_memory_mb[0] <= cores and driver.cores_and_memory_mb[1] <= cores * 512 and not driver.description.resource_amounts
+    )
 
 
 def kept(store: Iterable[tuple[str, str]], kind: str) -> set[str]:

@@ -7,10 +7,10 @@ from core_harness import CoreHarness, a_driver
 
 from sparkd.core.effects import LaunchExecutor
 from sparkd.core.features import LIMITS, USERS
-from sparkd.core.scheduling.deadlock import executor_of
+from sparkd.core.scheduling.deadlock import first_executor_request
 from sparkd.core.values import ApplicationDescription, Policy, Queue
 from sparkd.rpc.spark.messages import Profile
-from sparkd.spark_peers.descriptions import profile
+from sparkd.spark_peers.descriptions import to_resource_profile
 
 OFF_HEAP = {"spark.memory.offHeap.enabled": "true", "spark.memory.offHeap.size": str(100 << 20)}
 
@@ -23,7 +23,7 @@ def limited(*workers, **policy):
 
 
 def register(harness, cores=None, memory=1024, **more):
-    asked = profile(Profile(0, cores, memory), limited=True)
+    asked = to_resource_profile(Profile(0, cores, memory), limited=True)
     return harness.cluster.applications[harness.register_app(ApplicationDescription("app", profile=asked, **more))]
 
 
@@ -41,15 +41,15 @@ def sizes(application):
     ],
 )
 def test_an_executors_limit(asked, limit):
-    result = profile(asked, limited=True)
+    result = to_resource_profile(asked, limited=True)
     assert (result.memory_mb, result.heap_mb) == (limit, asked.memory or 1024)
-    assert (profile(asked).memory_mb, profile(asked).heap_mb) == (result.heap_mb, None)
+    assert (to_resource_profile(asked).memory_mb, to_resource_profile(asked).heap_mb) == (result.heap_mb, None)
 
 
 def test_a_custom_profile_inherits_the_heap_and_the_overhead():
-    default = profile(Profile(0, 1, 2048, other_memory={"memoryOverhead": 1000}), limited=True)
-    assert profile(Profile(1), default, limited=True).memory_mb == default.memory_mb
-    own = profile(Profile(1, other_memory={"memoryOverhead": 400}), default, limited=True)
+    default = to_resource_profile(Profile(0, 1, 2048, other_memory={"memoryOverhead": 1000}), limited=True)
+    assert to_resource_profile(Profile(1), default, limited=True).memory_mb == default.memory_mb
+    own = to_resource_profile(Profile(1, other_memory={"memoryOverhead": 400}), default, limited=True)
     assert (own.heap_mb, own.memory_mb) == (2048, 2048 + 400 + 256)
 
 
@@ -82,7 +82,7 @@ def test_a_driver_with_a_huge_overhead_stays_readable():
 def test_the_first_executor_is_reserved_with_its_limit():
     harness = limited((4, 8192))
     driver_id = harness.submit(a_driver(kind="python", properties={"spark.executor.cores": "2", "spark.executor.memoryOverhead": "500"}))
-    assert executor_of(harness.driver(driver_id)).memory_mb == 1024 + 500 + 2 * 256
+    assert first_executor_request(harness.driver(driver_id)).memory_mb == 1024 + 500 + 2 * 256
 
 
 def test_fewer_executors_fit_and_the_worker_gets_the_heap():
@@ -114,7 +114,7 @@ def test_an_older_worker_gets_no_work_with_a_limit():
     harness = limited()
     harness.add_worker("old")
     assert not harness.driver(harness.submit()).worker_id
-    assert "cannot enforce" in harness.cluster.workers["old"].set_aside
+    assert "cannot enforce" in harness.cluster.workers["old"].exclusion_reason
 
 
 @pytest.mark.parametrize("separate", [False, True])

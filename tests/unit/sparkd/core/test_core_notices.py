@@ -20,7 +20,7 @@ def world(request):
 
 
 def end(world, job, state, usage):
-    del world.worker_of(job).running[world.driver(job).ref]
+    del world.worker_of(job).running[world.driver(job).process_ref]
     world.report(job, state, exit_code=int(state == "FAILED"), message="exited", usage=usage)
     world.run(6)
 
@@ -29,7 +29,7 @@ def test_a_final_notice_prevents_the_retry_of_a_failed_attempt(world):
     job = world.job(retries=2)
     end(world, job, "FAILED", FINAL)
     assert world.at(job) == ("FAILED", 1)
-    row = views.driver(world.cluster, job)
+    row = views.driver_details_json(world.cluster, job)
     assert row["message"] == "exited; the job is not retried, because a retry cannot help: Rows overlap"
     assert row["notices"] == ["Rows overlap."]
 
@@ -45,23 +45,23 @@ def test_a_retry_shows_only_its_own_notices(world):
     job = world.job(retries=2)
     end(world, job, "FAILED", WARNING)
     assert world.at(job) == ("RUNNING", 2)
-    assert "notices" not in views.driver(world.cluster, job)
+    assert "notices" not in views.driver_details_json(world.cluster, job)
     driver = world.driver(job)
-    world.handle(events.WorkerHeartbeat(driver.worker_id, ((driver.ref, Usage(notices=Notices(("Skipped /b.",)))),)))
-    assert views.driver(world.cluster, job)["notices"] == ["Skipped /b."]
+    world.handle(events.WorkerHeartbeat(driver.worker_id, ((driver.process_ref, Usage(notices=Notices(("Skipped /b.",)))),)))
+    assert views.driver_details_json(world.cluster, job)["notices"] == ["Skipped /b."]
 
 
 def test_only_the_status_of_one_driver_has_notices(world):
     job = world.job()
     end(world, job, "FINISHED", WARNING)
-    row = views.driver(world.cluster, job)
+    row = views.driver_details_json(world.cluster, job)
     assert (row["notices"], row["omitted_notices"]) == (["Skipped /a."], 3)
-    assert "Skipped" not in str(views.drivers(world.cluster))
+    assert "Skipped" not in str(views.all_drivers_json(world.cluster))
 
 
 def test_follow_prints_each_notice_once_and_only_the_last_count():
     lines = []
     progress = Progress(Mock(), "driver-1", lines.append)
     for omitted, ended_ms in ((1, 0), (2, 0), (3, 1000), (3, 1000)):
-        progress.show_diagnosis({"notices": ["Skipped /a."], "omitted_notices": omitted, "ended_ms": ended_ms})
+        progress.report_new_warnings({"notices": ["Skipped /a."], "omitted_notices": omitted, "ended_ms": ended_ms})
     assert len(lines) == 2 and "Skipped /a." in lines[0] and "3 more warnings" in lines[1]

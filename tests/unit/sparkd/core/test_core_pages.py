@@ -12,7 +12,9 @@ from sparkd.core.values import Policy, ProcessReport
 
 
 def page(harness: CoreHarness) -> pages.MasterPage:
-    return pages.parse_master(json.dumps({"url": "spark://h:7077", "status": "ALIVE", **harness.cluster.json_state()}).encode())
+    return pages.parse_master_status(
+        json.dumps({"url": "spark://h:7077", "status": "ALIVE", **harness.cluster.state_as_spark_json()}).encode()
+    )
 
 
 def test_json_matches_sparks_format() -> None:
@@ -23,7 +25,7 @@ def test_json_matches_sparks_format() -> None:
     waits = harness.submit(a_driver(64, environment={"PASSWORD": "hidden"}))
     app_id = harness.register_app(an_app("shell", cores=1, max_cores=1, user="me"))
     harness.sync()
-    harness.exit(worker, harness.driver(done).ref, 0)
+    harness.exit(worker, harness.driver(done).process_ref, 0)
     harness.sync()
     harness.disconnect(harness.workers["w2"])
     seen = page(harness)
@@ -38,7 +40,7 @@ def test_json_matches_sparks_format() -> None:
         (waits, "SUBMITTED", "None"),
     ]
     assert [(entry.id, entry.name, entry.cores, entry.user) for entry in seen.active_apps] == [(app_id, "shell", 1, "me")]
-    state = harness.cluster.json_state()
+    state = harness.cluster.state_as_spark_json()
     assert "hidden" not in json.dumps(state) and "PASSWORD" not in json.dumps(state)
     assert state["aliveworkers"] == 1
     driver = state["activedrivers"][0]  # type: ignore[index]
@@ -61,15 +63,15 @@ def test_duration_is_taken_from_the_callers_clock_and_ends_with_the_application(
     harness = CoreHarness()
     app_id = harness.register_app()
     begin = harness.now.wall_ms
-    assert harness.cluster.json_state(begin + 1500)["activeapps"][0]["duration"] == 1500  # type: ignore[index]
+    assert harness.cluster.state_as_spark_json(begin + 1500)["activeapps"][0]["duration"] == 1500  # type: ignore[index]
     harness.time += 10
     harness.handle(events.UnregisterApplication(app_id))
-    assert harness.cluster.json_state(begin + 99_000)["completedapps"][0]["duration"] == 10_000  # type: ignore[index]
+    assert harness.cluster.state_as_spark_json(begin + 99_000)["completedapps"][0]["duration"] == 10_000  # type: ignore[index]
 
 
 def assert_explains(harness: CoreHarness, entity_id: str, *values: str) -> str:
     """Assert that the explanation of an entity contains these ids, numbers and keywords, and return the explanation."""
-    text = " ".join(harness.cluster.explain(entity_id))
+    text = " ".join(harness.cluster.explain_entity_state(entity_id))
     assert not [value for value in values if value not in text], text
     return text
 
@@ -116,7 +118,7 @@ def test_explain_finished_drivers_workers_and_applications() -> None:
     harness = CoreHarness(Policy(max_executor_retries=1))
     harness.add_worker("w1")
     driver_id = harness.submit()
-    report = ProcessReport(harness.driver(driver_id).ref, "FAILED", 1, 512, seq=1, exit_code=3, message="it fell")
+    report = ProcessReport(harness.driver(driver_id).process_ref, "FAILED", 1, 512, seq=1, exit_code=3, message="it fell")
     harness.handle(events.ProcessChanged("w1", report))
     assert_explains(harness, driver_id, "FAILED after 1 attempt", "final", "code 3", "it fell")
     app_id = harness.register_app(an_app(cores=1, max_cores=2))
@@ -128,7 +130,7 @@ def test_explain_finished_drivers_workers_and_applications() -> None:
     assert_explains(harness, "w1", "no new work")
     harness.handle(events.UnregisterApplication(app_id, "KILLED", "by hand"))
     assert_explains(harness, app_id, "KILLED", "final", "by hand")
-    assert harness.cluster.explain("nobody") == ()
+    assert harness.cluster.explain_entity_state("nobody") == ()
 
 
 def test_unconfirmed_counts_during_recovery() -> None:
@@ -136,11 +138,11 @@ def test_unconfirmed_counts_during_recovery() -> None:
     harness.add_worker("w1")
     harness.register_app()
     harness.failover()
-    assert harness.cluster.unconfirmed() == (1, 1)
+    assert harness.cluster.count_unconfirmed_entities() == (1, 1)
     assert_explains(harness, "w1", "0 s ago", "DEAD after 60 s")
     harness.connect(harness.workers["w1"])
     harness.handle(events.ApplicationConfirmed(next(iter(harness.cluster.applications))))
-    assert harness.cluster.unconfirmed() == (0, 0)
+    assert harness.cluster.count_unconfirmed_entities() == (0, 0)
 
 
 def test_explain_names_the_users_of_the_needed_capacity() -> None:

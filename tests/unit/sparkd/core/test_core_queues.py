@@ -10,7 +10,7 @@ import pytest
 from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
-from sparkd.core.scheduling.queues import QUEUE_PROPERTY, Size, Standing, portion, quota
+from sparkd.core.scheduling.queues import QUEUE_PROPERTY, Size, Standing, capacity_for_percent, fair_share_of_free_capacity
 from sparkd.core.values import Policy, Queue
 
 LENDER = Queue("batch", 50, preemptible=True)
@@ -41,7 +41,7 @@ def cores_of(harness: CoreHarness, *app_ids: str) -> list[int]:
 
 
 def explained(harness: CoreHarness, entity_id: str) -> str:
-    return " ".join(harness.cluster.explain(entity_id))
+    return " ".join(harness.cluster.explain_entity_state(entity_id))
 
 
 def fail_over(harness: CoreHarness) -> None:
@@ -56,16 +56,16 @@ def fail_over(harness: CoreHarness) -> None:
 
 
 def test_a_portion_is_rounded_down_but_has_at_least_one_core() -> None:
-    assert portion(Size(100, 1000), 29) == (29, 290)
-    assert portion(Size(3, 3000), 50) == (1, 1500)
-    assert portion(Size(4, 4000), 10) == (1, 400)
-    assert portion(Size(4, 4000), 0) == portion(Size(), 50) == (0, 0)
+    assert capacity_for_percent(Size(100, 1000), 29) == (29, 290)
+    assert capacity_for_percent(Size(3, 3000), 50) == (1, 1500)
+    assert capacity_for_percent(Size(4, 4000), 10) == (1, 400)
+    assert capacity_for_percent(Size(4, 4000), 0) == capacity_for_percent(Size(), 50) == (0, 0)
 
 
 def test_a_quota_raises_the_lowest_levels_first() -> None:
     total = Size(100, 100)
-    assert quota([Standing(0.0), Standing(0.3)], Size(20, 50), total) == (20, 40)
-    assert quota([Standing(0.0, 0.2), Standing(0.0, 0.6)], Size(40, 80), total) == (10, 20)
+    assert fair_share_of_free_capacity([Standing(0.0), Standing(0.3)], Size(20, 50), total) == (20, 40)
+    assert fair_share_of_free_capacity([Standing(0.0, 0.2), Standing(0.0, 0.6)], Size(40, 80), total) == (10, 20)
 
 
 # --- membership
@@ -85,9 +85,9 @@ def test_an_application_inherits_its_drivers_queue_unless_it_chooses_another() -
     driver_id = harness.submit(a_driver(properties={QUEUE_PROPERTY: "urgent"}))
     ids = [start(harness, queue, max_cores=1, driver_id=driver_id) for queue in ("", "batch")]
     fail_over(harness)
-    linked = harness.cluster.applications_of(driver_id)
-    assert [(app.id, harness.cluster.queue_of(app)) for app in linked] == list(zip(ids, ("urgent", "batch"), strict=True))
-    assert {one.queue.name: one.used.cores for one in harness.cluster.queues()} == {"batch": 1, "default": 0, "urgent": 2}
+    linked = harness.cluster.applications_of_driver(driver_id)
+    assert [(app.id, harness.cluster.effective_queue_name(app)) for app in linked] == list(zip(ids, ("urgent", "batch"), strict=True))
+    assert {one.queue.name: one.used.cores for one in harness.cluster.queue_statuses()} == {"batch": 1, "default": 0, "urgent": 2}
 
 
 def test_the_work_of_a_removed_queue_moves_to_the_default_queue() -> None:
@@ -96,15 +96,18 @@ def test_the_work_of_a_removed_queue_moves_to_the_default_queue() -> None:
     harness.policy = replace(harness.policy, queues=(LENDER,))
     fail_over(harness)
     start(harness, "urgent", max_cores=1, driver_id=driver_id)
-    assert {one.queue.name: (one.used.cores, one.applications) for one in harness.cluster.queues()} == {"batch": (0, 0), "default": (4, 2)}
+    assert {one.queue.name: (one.used.cores, one.applications) for one in harness.cluster.queue_statuses()} == {
+        "batch": (0, 0),
+        "default": (4, 2),
+    }
     assert "default because its queue urgent" in explained(harness, app_id)
 
 
 def test_the_status_counts_queued_and_postponed_drivers() -> None:
     harness = cluster(LENDER, URGENT, workers=0)
     ids = [harness.submit(a_driver(cores, queue=queue)) for cores, queue in ((1, "batch"), (1, "batch"), (2, "batch"), (1, "urgent"))]
-    harness.cluster._state.enqueue(harness.driver(ids[0]), harness.time + 5)
-    assert [one.waiting_drivers for one in harness.cluster.queues()] == [3, 0, 1]
+    harness.cluster._state.enqueue_driver(harness.driver(ids[0]), harness.time + 5)
+    assert [one.waiting_drivers for one in harness.cluster.queue_statuses()] == [3, 0, 1]
 
 
 def test_the_new_fields_are_stored_only_if_they_are_set() -> None:
@@ -114,7 +117,7 @@ def test_the_new_fields_are_stored_only_if_they_are_set() -> None:
     assert not any(
         name in text for text in harness.store.values() for name in ("queue", "submitted_by", "driver_id", "preempted", "recent")
     )
-    assert harness.cluster.queues() == ()
+    assert harness.cluster.queue_statuses() == ()
     driver_id = harness.submit(a_driver(queue="default", submitted_by="alice"))
     harness.kill(driver_id)
     stored = json.loads(harness.store["driver", driver_id])["description"]
@@ -174,7 +177,7 @@ def test_freed_capacity_goes_to_the_queue_furthest_below_its_guarantee() -> None
 
 def finish(harness: CoreHarness, driver_id: str) -> None:
     driver = harness.driver(driver_id)
-    harness.exit(harness.workers[driver.worker_id], driver.ref, 0)
+    harness.exit(harness.workers[driver.worker_id], driver.process_ref, 0)
     harness.sync()
 
 
@@ -214,7 +217,7 @@ def test_a_request_within_its_guarantee_goes_before_the_reservation_of_a_borrowe
     harness.submit(a_driver())
     borrower = harness.submit(a_driver(4))
     run(harness, 2)
-    assert [one.owner for one in harness.cluster.reservations()] == [borrower]
+    assert [one.owner for one in harness.cluster.reservation_statuses()] == [borrower]
     urgent = harness.submit(a_driver(2, queue="urgent"))
     run(harness, 2)
     assert started(harness, urgent) == [True]
@@ -235,7 +238,7 @@ def test_a_reservation_moves_away_from_a_process_that_does_not_finish() -> None:
     borrowers = [harness.submit(a_driver(4)) for _ in range(60)]
     large = harness.submit(a_driver(4, queue="urgent"))
     run(harness, 2)
-    assert [one.worker_id for one in harness.cluster.reservations() if one.owner == large] == ["w0"]
+    assert [one.worker_id for one in harness.cluster.reservation_statuses() if one.owner == large] == ["w0"]
     while started(harness, large) == [False]:
         run(harness, 60)
         finish(harness, borrowers.pop(0))
@@ -296,7 +299,7 @@ def test_executors_are_decommissioned_and_killed_after_the_grace_period() -> Non
     assert cores_of(harness, batch, urgent) == [7, 1]
     sent = [(one.state, one.host, one.exit_code) for one in harness.notices if one.message == "preempted for queue urgent"]
     assert sent == [("DECOMMISSIONED", "", None), ("DECOMMISSIONED", "", None), ("KILLED", "", None)]
-    assert (harness.cluster.applications[batch].failures, harness.cluster.counters["executor_failures"]) == (0, 0)
+    assert (harness.cluster.applications[batch].failures, harness.cluster.event_counters["executor_failures"]) == (0, 0)
 
 
 def test_only_executors_above_the_guarantee_of_a_preemptible_queue_are_preempted() -> None:
@@ -321,7 +324,7 @@ def test_one_executor_that_holds_the_whole_cluster_is_preempted_once(executor_co
     harness = cluster(LENDER, URGENT, workers=1, cores=8)
     ids = [start(harness, "batch", executor_cores), start(harness, "urgent", None)]
     run(harness, 60)
-    assert cores_of(harness, *ids) == expected and harness.cluster.counters["preempted_executors"] == 1
+    assert cores_of(harness, *ids) == expected and harness.cluster.event_counters["preempted_executors"] == 1
 
 
 def test_capacity_is_reserved_until_all_victims_of_a_large_executor_have_exited() -> None:
@@ -332,7 +335,7 @@ def test_capacity_is_reserved_until_all_victims_of_a_large_executor_have_exited(
     assert len(victims) == 4 and len({one.worker_id for one in victims}) == 1
     for victim in victims:
         assert cores_of(harness, batch, urgent) == [4, 0]
-        harness.exit(harness.workers[victim.worker_id], victim.ref, 0)
+        harness.exit(harness.workers[victim.worker_id], victim.process_ref, 0)
         harness.sync()
     assert cores_of(harness, batch, urgent) == [4, 4]
 
@@ -343,14 +346,14 @@ def test_nothing_is_preempted_for_a_request_that_would_not_fit() -> None:
     start(harness, "urgent", 3)
     start(harness, "urgent", gpus=1)
     run(harness, 30)
-    assert not harness.cluster.counters["preempted_executors"]
+    assert not harness.cluster.event_counters["preempted_executors"]
 
 
 def test_the_holder_of_a_requested_gpu_is_preempted() -> None:
     harness = cluster(LENDER, URGENT, workers=1, resources={"gpu": ("0",)})
     ids = [start(harness, "batch", gpus=1), start(harness, "batch"), start(harness, "urgent", gpus=1)]
     run(harness, 30)
-    assert cores_of(harness, *ids) == [0, 3, 1] and harness.cluster.counters["preempted_executors"] == 1
+    assert cores_of(harness, *ids) == [0, 3, 1] and harness.cluster.event_counters["preempted_executors"] == 1
 
 
 @pytest.mark.parametrize("batch_cores", [8, 7], ids=["full cluster", "only the driver fits"])
@@ -361,7 +364,7 @@ def test_a_cluster_mode_job_gets_its_driver_and_its_executor_by_preemption(batch
     run(harness, 12)
     assert harness.driver(driver_id).state == "RUNNING"
     app_id = start(harness, "", max_cores=1, driver_id=driver_id)
-    assert cores_of(harness, app_id) == [1] and harness.cluster.counters["preempted_executors"] == batch_cores - 6
+    assert cores_of(harness, app_id) == [1] and harness.cluster.event_counters["preempted_executors"] == batch_cores - 6
 
 
 def test_a_new_leader_finishes_a_preemption_without_choosing_more_victims() -> None:
@@ -370,7 +373,7 @@ def test_a_new_leader_finishes_a_preemption_without_choosing_more_victims() -> N
     run(harness, 17)
     fail_over(harness)
     run(harness, 60)
-    assert cores_of(harness, *ids) == [6, 2] and not harness.cluster.counters["preempted_executors"]
+    assert cores_of(harness, *ids) == [6, 2] and not harness.cluster.event_counters["preempted_executors"]
 
 
 def test_a_preempted_executor_is_not_killed_before_its_driver_responds_to_a_new_leader() -> None:

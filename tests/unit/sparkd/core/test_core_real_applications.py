@@ -14,7 +14,7 @@ from sparkd.core.values import Policy, ProcessRef, ProcessReport, ResourceProfil
 
 
 def app(harness: CoreHarness, app_id: str) -> Application:
-    found = harness.cluster.application(app_id)
+    found = harness.cluster.find_application(app_id)
     assert found is not None
     return found
 
@@ -152,7 +152,7 @@ def test_executors_that_fail_at_startup_fail_the_application() -> None:
     app_id = harness.register_app(an_app(cores=4))
     for number in range(10):
         assert app(harness, app_id).failures == number and app(harness, app_id).state == "RUNNING"
-        assert (f"{number} consecutive executor(s) failed" in " ".join(harness.cluster.explain(app_id))) is (number > 0)
+        assert (f"{number} consecutive executor(s) failed" in " ".join(harness.cluster.explain_entity_state(app_id))) is (number > 0)
         fail(harness, app_id, 1)
     assert app(harness, app_id).state == "FAILED" and harness.notices[-1].notice == "removed"
 
@@ -179,7 +179,7 @@ def test_a_stable_executor_resets_the_failure_count(how: str) -> None:
     fail(harness, app_id, LASTING_S)
     assert app(harness, app_id).failures == 1
     if how == "runs":
-        assert "consecutive executor(s) failed" not in " ".join(harness.cluster.explain(app_id))
+        assert "consecutive executor(s) failed" not in " ".join(harness.cluster.explain_entity_state(app_id))
         for _ in range(5):
             fail(harness, app_id, 1)
         assert app(harness, app_id).failures == 1

@@ -10,7 +10,7 @@ from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.entities import Executor
-from sparkd.core.resources import MAX_BYTES, asked_by
+from sparkd.core.resources import MAX_BYTES, parse_driver_resources
 from sparkd.core.states import DriverState
 from sparkd.core.values import ProcessRef, ProcessReport, ResourceProfile
 
@@ -44,7 +44,7 @@ def test_freed_addresses_are_assigned_to_waiting_work() -> None:
     app_id = harness.register_app(an_app(cores=1, gpus=4))
     harness.sync()
     assert [harness.driver(one).resources for one in (first, waits, small)] == [{"gpu": ("0", "1", "10")}, {}, {"gpu": ("2",)}]
-    harness.exit(worker, harness.driver(first).ref, 0)
+    harness.exit(worker, harness.driver(first).process_ref, 0)
     harness.sync()
     assert harness.driver(waits).resources == {"gpu": ("0", "1")} and not executors(harness, app_id)
     assert harness.driver(first).resources == {"gpu": ("0", "1", "10")}  # kept after completion, as in Apache's Master
@@ -89,7 +89,7 @@ def test_worker_reports_add_resources_to_records_of_an_earlier_release() -> None
             del (record["info"] if kind == "worker" else record)["resources"]
         harness.store[kind, entity_id] = json.dumps(record)
     harness.failover()
-    assert not harness.cluster.unreadable
+    assert not harness.cluster.unreadable_records
     harness.connect(worker)
     assert harness.driver(driver_id).resources == {"gpu": ("0",)} and executors(harness, app_id)[0].resources == {"gpu": ("1",)}
     assert free(harness) == ("10", "2")
@@ -113,7 +113,7 @@ def test_profiles_with_and_without_resources_in_one_application() -> None:
     harness.handle(events.RequestExecutors(1, app_id, ((1, 5), (2, 5)), (gpu, both)))
     found = [(one.profile_id, dict(one.resources)) for one in executors(harness, app_id)]
     assert found == [(0, {}), (1, {"gpu": ("0",)}), (1, {"gpu": ("1",)})]
-    output = harness.cluster.explain(app_id)
+    output = harness.cluster.explain_entity_state(app_id)
     assert "Resource profile 2 is waiting for more executors with 1 core(s) and 512 MiB, 1 fpga, 1 gpu." in output
     assert any("w1 has 13 core(s) and 14848 MiB, 1 of 1 fpga, 0 of 2 gpu free" in text for text in output)
     assert any(f"{app_id} (app, no core limit" in text and "and 2 gpu" in text for text in output)
@@ -123,15 +123,19 @@ def test_explain_names_the_missing_resources() -> None:
     harness = CoreHarness()
     driver_id, app_id = harness.submit(a_driver(resource_amounts={"gpu": 5})), harness.register_app(an_app(gpus=2))
     harness.add_worker("w1")
-    assert "It requests 2 gpu per executor; no worker has any (spark.worker.resource.gpu.amount)." in harness.cluster.explain(app_id)
+    assert "It requests 2 gpu per executor; no worker has any (spark.worker.resource.gpu.amount)." in harness.cluster.explain_entity_state(
+        app_id
+    )
     harness.add_worker("w2", resources={"gpu": ("0",)})
-    assert "It requests 2 gpu per executor; the largest worker has 1 (w2 has 1, w1 has 0)." in harness.cluster.explain(app_id)
-    output = harness.cluster.explain(driver_id)
+    assert "It requests 2 gpu per executor; the largest worker has 1 (w2 has 1, w1 has 0)." in harness.cluster.explain_entity_state(app_id)
+    output = harness.cluster.explain_entity_state(driver_id)
     assert output[0].endswith("attempt 1 is waiting for 1 core(s) and 512 MiB, 5 gpu on one worker.")
     assert "It requests 5 gpu; the largest worker has 1 (w2 has 1, w1 has 0)." in output
     harness.add_worker("w3", cores=1, memory_mb=256, resources=GPUS)
-    assert "None of the 1 worker(s) with 2 gpu is large enough: w3 has 1 core(s) and 256 MiB." in harness.cluster.explain(app_id)
-    assert "0 of 4 gpu are in use." in harness.cluster.explain("w3")
+    assert "None of the 1 worker(s) with 2 gpu is large enough: w3 has 1 core(s) and 256 MiB." in harness.cluster.explain_entity_state(
+        app_id
+    )
+    assert "0 of 4 gpu are in use." in harness.cluster.explain_entity_state("w3")
 
 
 def test_json_as_apaches_master_writes_it() -> None:
@@ -139,7 +143,7 @@ def test_json_as_apaches_master_writes_it() -> None:
     harness.add_worker("w1", resources=GPUS)
     driver_id = harness.submit(a_driver(resource_amounts={"gpu": 1}))
     harness.register_app(an_app(gpus=2, max_cores=1))
-    state = json.loads(json.dumps(harness.cluster.json_state()))
+    state = json.loads(json.dumps(harness.cluster.state_as_spark_json()))
 
     def gpu(*addresses: str) -> dict[str, object]:
         return {"gpu": {"name": "gpu", "addresses": list(addresses)}}
@@ -184,6 +188,6 @@ def test_parsing_driver_resource_amounts(text: str, amounts: dict[str, int] | No
     properties = {"spark.driver.resource.gpu.amount": text, "spark.driver.cores": "2"}
     if amounts is None:
         with pytest.raises(ValueError, match=r"spark\.driver\.resource\.gpu\.amount"):
-            asked_by(properties)
+            parse_driver_resources(properties)
     else:
-        assert asked_by(properties) == amounts
+        assert parse_driver_resources(properties) == amounts

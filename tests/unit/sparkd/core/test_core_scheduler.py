@@ -9,7 +9,14 @@ from hypothesis import given, settings
 
 from sparkd.core import events, ids
 from sparkd.core.entities import UNLIMITED, Worker
-from sparkd.core.scheduling.scheduler import CapacityIndex, Demand, ShapeQueue, order_workers, plan_executors, split_executors
+from sparkd.core.scheduling.scheduler import (
+    CapacityIndex,
+    Demand,
+    ShapeQueue,
+    plan_cores_per_worker,
+    sort_workers_by_policy,
+    split_cores_into_executors,
+)
 from sparkd.core.values import Policy, ProcessRef, WorkerInfo
 
 
@@ -55,7 +62,7 @@ def test_executors_are_planned_as_spark_does(
 ) -> None:
     usable = [has for has in free if has[0] >= (unit or 1) and has[1] >= memory]
     demand = Demand(cores_left, executors_left, unit, memory)
-    assert plan_executors(demand, usable, spread) == as_spark_does(demand, usable, spread)
+    assert plan_cores_per_worker(demand, usable, spread) == as_spark_does(demand, usable, spread)
 
 
 @pytest.mark.parametrize(
@@ -70,13 +77,13 @@ def test_executors_are_planned_as_spark_does(
     ],
 )
 def test_plan_executors_examples(demand: Demand, spread: bool, expected: list[int]) -> None:
-    assert plan_executors(demand, [(4, 9), (4, 9), (4, 9)], spread) == expected
+    assert plan_cores_per_worker(demand, [(4, 9), (4, 9), (4, 9)], spread) == expected
 
 
 def test_assigned_cores_are_split_into_executors() -> None:
-    assert split_executors(Demand(9, 9, None, 1), 5) == [5]
-    assert split_executors(Demand(9, 9, 2, 1), 6) == [2, 2, 2]
-    assert split_executors(Demand(9, 9, 2, 1), 0) == []
+    assert split_cores_into_executors(Demand(9, 9, None, 1), 5) == [5]
+    assert split_cores_into_executors(Demand(9, 9, 2, 1), 6) == [2, 2, 2]
+    assert split_cores_into_executors(Demand(9, 9, 2, 1), 0) == []
 
 
 @pytest.mark.parametrize(
@@ -88,7 +95,7 @@ def test_assigned_cores_are_split_into_executors() -> None:
 )  # fmt: skip
 def test_workers_in_the_order_of_the_policy(policy: str, expected: str) -> None:
     workers = [Worker(WorkerInfo(name, "h", 1, cores, memory)) for name, cores, memory in (("a", 4, 10), ("b", 2, 30), ("c", 4, 20))]
-    ordered = order_workers(Policy(worker_selection=policy), workers)  # type: ignore[arg-type]
+    ordered = sort_workers_by_policy(Policy(worker_selection=policy), workers)  # type: ignore[arg-type]
     assert "".join(worker.id for worker in ordered) == expected
 
 
@@ -116,20 +123,20 @@ def test_the_first_worker_that_fits(
     index, plain = CapacityIndex(), dict(zip(names, free, strict=True))
     has = {name: {"4.3"} if line == 1 else {"3.5", "4.3"} if line == 2 else set() for name, line in zip(names, lines * 12, strict=False)}
     for name in reversed(names):
-        index.add(name, () if relined else has[name])
-        index.set(name, *plain[name])
-    index.first(shape)  # Build the tree for this Spark version.
+        index.add_worker(name, () if relined else has[name])
+        index.set_free_capacity(name, *plain[name])
+    index.first_fitting_worker_index(shape)  # Build the tree for this Spark version.
     if relined:
         for name in names:
-            index.add(name, has[name])
-        index.fitting(shape)
+            index.add_worker(name, has[name])
+        index.fitting_worker_indexes(shape)
     for number, cores, memory in changes:
         name = f"w{number:02}"
         if name in plain:
             plain[name] = (cores, memory)
-            index.set(name, cores, memory)
+            index.set_free_capacity(name, cores, memory)
     if names:
-        index.discard(names[0])
+        index.remove_worker(names[0])
         del plain[names[0]]
     left = sorted(plain)
     fitting = [
@@ -137,10 +144,10 @@ def test_the_first_worker_that_fits(
         for slot, name in enumerate(left)
         if plain[name][0] >= shape[0] and plain[name][1] >= shape[1] and (not shape[2] or shape[2] in has[name])
     ]
-    assert index.fitting(shape) == fitting and [index.id_at(slot) for slot in range(len(index))] == left
-    assert index.first(shape, start) == next((slot for slot in fitting if slot >= start), -1)
+    assert index.fitting_worker_indexes(shape) == fitting and [index.worker_id_at_index(slot) for slot in range(len(index))] == left
+    assert index.first_fitting_worker_index(shape, start) == next((slot for slot in fitting if slot >= start), -1)
     around = next((slot for slot in fitting if slot >= start), fitting[0] if fitting else -1)
-    assert index.next_round_robin(shape, start) == around
+    assert index.next_round_robin_worker_index(shape, start) == around
 
 
 LARGE, SMALL = (4, 10, ""), (1, 1, "")
@@ -149,31 +156,31 @@ LARGE, SMALL = (4, 10, ""), (1, 1, "")
 def test_a_shape_is_unblocked_only_by_workers_with_its_spark_version() -> None:
     queue: ShapeQueue[str] = ShapeQueue()
     for line in ("", "3.5", "4.3"):
-        queue.add(f"x{line}", (1, 0), (1, 1, line))
-        queue.block((1, 1, line))
-    queue.wake(9, 9, ("4.3", "5.0"))
-    assert sorted(shape for _, shape in queue.heads()) == [(1, 1, ""), (1, 1, "4.3")]
+        queue.enqueue_entry(f"x{line}", (1, 0), (1, 1, line))
+        queue.block_request_group((1, 1, line))
+    queue.unblock_fitting_groups(9, 9, ("4.3", "5.0"))
+    assert sorted(shape for _, shape in queue.unblocked_group_heads()) == [(1, 1, ""), (1, 1, "4.3")]
 
 
 def test_a_blocked_shape_is_skipped_until_a_worker_has_capacity() -> None:
     queue: ShapeQueue[str] = ShapeQueue()
-    queue.add("a", (1, 0), LARGE)
-    queue.add("b", (2, 0), LARGE)
-    queue.add("c", (3, 0), SMALL)
-    assert [shape for _, shape in sorted(queue.heads())] == [LARGE, SMALL]
-    queue.block(LARGE)
-    queue.block(SMALL)
-    queue.add("d", (4, 0), LARGE)
-    assert not queue.ready
-    queue.wake(3, 99)
-    assert [shape for _, shape in queue.heads()] == [SMALL]
-    queue.wake(4, 10)
-    assert queue.head(LARGE) == ((1, 0), "a")
-    queue.remove("a")
-    queue.remove("zzz")
-    assert queue.head(LARGE) == ((2, 0), "b") and list(queue) == ["b", "c", "d"] and len(queue) == 3
-    queue.add("b", (2, 0), SMALL)  # A new shape moves the key.
-    assert queue.head(SMALL) == ((2, 0), "b") and queue.head(LARGE) == ((4, 0), "d") and "b" in queue
+    queue.enqueue_entry("a", (1, 0), LARGE)
+    queue.enqueue_entry("b", (2, 0), LARGE)
+    queue.enqueue_entry("c", (3, 0), SMALL)
+    assert [shape for _, shape in sorted(queue.unblocked_group_heads())] == [LARGE, SMALL]
+    queue.block_request_group(LARGE)
+    queue.block_request_group(SMALL)
+    queue.enqueue_entry("d", (4, 0), LARGE)
+    assert not queue.has_unblocked_entries
+    queue.unblock_fitting_groups(3, 99)
+    assert [shape for _, shape in queue.unblocked_group_heads()] == [SMALL]
+    queue.unblock_fitting_groups(4, 10)
+    assert queue.first_entry_in_group(LARGE) == ((1, 0), "a")
+    queue.remove_entry("a")
+    queue.remove_entry("zzz")
+    assert queue.first_entry_in_group(LARGE) == ((2, 0), "b") and list(queue) == ["b", "c", "d"] and len(queue) == 3
+    queue.enqueue_entry("b", (2, 0), SMALL)  # A new shape moves the key.
+    assert queue.first_entry_in_group(SMALL) == ((2, 0), "b") and queue.first_entry_in_group(LARGE) == ((4, 0), "d") and "b" in queue
 
 
 def test_a_queue_that_fits_nowhere_causes_no_searches(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -183,13 +190,13 @@ def test_a_queue_that_fits_nowhere_causes_no_searches(monkeypatch: pytest.Monkey
     for _ in range(50):
         harness.submit(a_driver(8))
     looked: list[tuple[int, int, str]] = []
-    search = CapacityIndex.next_round_robin
+    search = CapacityIndex.next_round_robin_worker_index
 
     def count(self: CapacityIndex, shape: tuple[int, int, str], position: int) -> int:
         looked.append(shape)
         return search(self, shape, position)
 
-    monkeypatch.setattr(CapacityIndex, "next_round_robin", count)
+    monkeypatch.setattr(CapacityIndex, "next_round_robin_worker_index", count)
     harness.submit(a_driver(8))
     harness.handle(events.Tick())
     harness.handle(events.WorkerHeartbeat("w1"))
@@ -222,7 +229,7 @@ def test_max_drivers() -> None:
     worker = harness.add_worker("w1", cores=8)
     ids_ = [harness.submit() for _ in range(4)]
     assert placed(harness) == ["w1", "w1", "", ""]
-    assert "spark.deploy.maxDrivers is 2" in " ".join(harness.cluster.explain(ids_[2]))
+    assert "spark.deploy.maxDrivers is 2" in " ".join(harness.cluster.explain_entity_state(ids_[2]))
     harness.sync()
     harness.exit(worker, ProcessRef("driver", ids_[1], 1), 0)
     harness.sync()
@@ -237,8 +244,8 @@ def test_a_driver_that_does_not_fit_does_not_hold_up_those_behind_it() -> None:
     big, small = harness.submit(a_driver(8)), harness.submit(a_driver(1))
     harness.add_worker("w1", cores=2)
     assert placed(harness) == ["", "w1"]
-    assert harness.cluster.waiting_drivers()[0].id == big and harness.cluster.driver(small)
-    assert harness.cluster.waiting_count == 1
+    assert harness.cluster.waiting_drivers()[0].id == big and harness.cluster.find_driver(small)
+    assert harness.cluster.queued_driver_count == 1
 
 
 def test_drivers_come_before_applications() -> None:
@@ -256,10 +263,10 @@ def test_a_large_scheduling_pass_is_split_into_steps(monkeypatch: pytest.MonkeyP
     for _ in range(25):
         harness.submit()
     harness.add_worker("w1", cores=100, memory_mb=99999)
-    counts = [harness.cluster.waiting_count]
+    counts = [harness.cluster.queued_driver_count]
     while (due := harness.cluster.next_deadline()) is not None and due <= harness.time:
         harness.handle(events.Tick())
-        counts.append(harness.cluster.waiting_count)
+        counts.append(harness.cluster.queued_driver_count)
     assert counts == [15, 5, 0]
 
 
@@ -269,9 +276,9 @@ def test_a_large_scheduling_pass_is_split_into_steps(monkeypatch: pytest.MonkeyP
 def test_ids_follow_their_patterns_and_never_repeat() -> None:
     taken: set[str] = set()
     policy = Policy(driver_id_pattern="d-%s-%d", app_id_pattern="a-%s-%02d", app_number_modulo=2)
-    assert ids.driver_id(policy, 0, 7, taken.__contains__) == "d-19700101000000-7"
+    assert ids.generate_driver_id(policy, 0, 7, taken.__contains__) == "d-19700101000000-7"
     for number in range(4):
-        taken.add(ids.application_id(policy, 0, number, "x", taken.__contains__))
+        taken.add(ids.generate_application_id(policy, 0, number, "x", taken.__contains__))
     assert sorted(taken) == ["a-19700101000000-00", "a-19700101000000-00-2", "a-19700101000000-01", "a-19700101000000-01-3"]
 
 
@@ -280,4 +287,4 @@ def test_ids_follow_their_patterns_and_never_repeat() -> None:
 )
 def test_an_applications_name_as_its_id(name: str, expected: str) -> None:
     policy = Policy(app_name_as_id=True)
-    assert ids.application_id(policy, 0, 3, name, set().__contains__) == expected
+    assert ids.generate_application_id(policy, 0, 3, name, set().__contains__) == expected

@@ -11,7 +11,7 @@ from core_harness import CoreHarness, SimWorker, a_driver, an_app
 from sparkd.coordination.api import StoredRecord
 from sparkd.core.effects import AcceptWorker, ForgetApplication
 from sparkd.core.events import ApplicationConfirmed, ClearCompleted, ProcessChanged, Tick, WorkerRegistered
-from sparkd.core.stale_restore import SKIPPED_NUMBERS, mark_uncertain
+from sparkd.core.stale_restore import SKIPPED_NUMBERS, prepare_records_for_restore
 from sparkd.core.values import ProcessRef, ProcessReport, WorkerInfo
 
 
@@ -21,7 +21,9 @@ def copy_of(made: CoreHarness) -> tuple[list[StoredRecord], int]:
 
 def restore_snapshot(made: CoreHarness, copy: tuple[list[StoredRecord], int]) -> None:
     """Replace the store with the snapshot, start a new leader, and connect the workers."""
-    made.store = {(one.kind, one.id): json.dumps(one.record) for one in mark_uncertain(*copy, made.now.wall_ms, "restored from a copy")}
+    made.store = {
+        (one.kind, one.id): json.dumps(one.record) for one in prepare_records_for_restore(*copy, made.now.wall_ms, "restored from a copy")
+    }
     made.failover()
     for worker in made.workers.values():
         made.connect(worker)
@@ -173,7 +175,7 @@ def test_drivers_on_apache_workers_are_adopted_without_start_times(late: bool) -
     info = WorkerInfo("worker-1", "host", 7001, 4, 4096, spark_lines=("4.3",), protocol="spark")
     reported = ProcessReport(ProcessRef("driver", "driver-20260101000000-0007", 1), "RUNNING", 0, 0)
     made.handle(Tick())
-    assert made.cluster.in_doubt(reported) is not late
+    assert made.cluster.may_postdate_restored_snapshot(reported) is not late
     outcome = made.handle(WorkerRegistered(info, (reported,)))
     assert [effect.drop for effect in outcome.effects if isinstance(effect, AcceptWorker)] == [(reported.ref,) if late else ()]
     assert [driver.state for driver in made.cluster.drivers.values()] == ([] if late else ["RUNNING"])
@@ -192,7 +194,10 @@ def test_executors_started_after_the_snapshot_rejoin_their_application(answered:
     started_at(worker, made.now.wall_ms, monkeypatch)
     made.disconnect(worker)
     if answered:
-        made.store = {(one.kind, one.id): json.dumps(one.record) for one in mark_uncertain(*copy, made.now.wall_ms, "restored from a copy")}
+        made.store = {
+            (one.kind, one.id): json.dumps(one.record)
+            for one in prepare_records_for_restore(*copy, made.now.wall_ms, "restored from a copy")
+        }
         made.failover()
         made.handle(ApplicationConfirmed(app_id))
         made.connect(worker)

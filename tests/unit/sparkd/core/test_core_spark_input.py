@@ -13,8 +13,8 @@ from counted_steps import steps
 from sparkd.coordination.api import RECORD_LIMIT
 from sparkd.core import events
 from sparkd.core.applications import MAX_LAUNCHES, MAX_PAYLOAD, MAX_PROFILES, MAX_TEXTS
-from sparkd.core.entities import ENDED_EXECUTORS, MAX_CORES, MESSAGE_LENGTH, shortened, written
-from sparkd.core.scheduling.scheduler import Demand, plan_executors
+from sparkd.core.entities import ENDED_EXECUTORS, MAX_CORES, MESSAGE_LENGTH, json_size_bytes, truncate_message
+from sparkd.core.scheduling.scheduler import Demand, plan_cores_per_worker
 from sparkd.core.values import ProcessReport, ResourceProfile
 
 ASTRAL = "\N{GRINNING FACE}"  # 12 bytes of JSON
@@ -22,10 +22,10 @@ ASTRAL = "\N{GRINNING FACE}"  # 12 bytes of JSON
 
 @pytest.mark.parametrize("text", ["", "x" * 1000, "x" * 1001, ASTRAL * 83, ASTRAL * 1000, "\x01" * 200, "a" * 990 + "\n" * 50, "ü" * 10**6])
 def test_messages_are_truncated_by_their_encoded_size(text: str) -> None:
-    short = shortened(text)
+    short = truncate_message(text)
     assert len(json.dumps(short)) <= MESSAGE_LENGTH + 5 and text.startswith(short.removesuffix("..."))
-    assert short == text or written(text[: MESSAGE_LENGTH + 1]) > MESSAGE_LENGTH
-    assert written(text) in (len(json.dumps(text)), len(text))
+    assert short == text or json_size_bytes(text[: MESSAGE_LENGTH + 1]) > MESSAGE_LENGTH
+    assert json_size_bytes(text) in (len(json.dumps(text)), len(text))
 
 
 @pytest.mark.parametrize("field", ["name", "user", "web_ui"])
@@ -54,7 +54,7 @@ def test_the_largest_application_fits_into_its_record() -> None:
     assert harness.answers[-1].ok, harness.answers[-1].message
     for _ in range(ENDED_EXECUTORS + 10):
         application = harness.cluster.applications[app_id]
-        ref = next(iter(application.executors.values())).ref
+        ref = next(iter(application.executors.values())).process_ref
         for state in ("RUNNING", "LOST"):  # LOST without RUNNING would exclude the worker.
             reported = ProcessReport(ref, state, 1, 1, message=ASTRAL * 2000)
             harness.handle(events.ProcessChanged("w" * 200, reported))
@@ -98,7 +98,7 @@ def test_a_very_large_worker_is_filled_in_several_steps() -> None:
 
 def one_by_one(demand: Demand, free: list[tuple[int, int]], spread_out: bool) -> list[int]:
     """A port of Master.scheduleExecutorsOnWorkers that assigns one unit at a time."""
-    unit, single = demand.unit, demand.cores_per_executor is None
+    unit, single = demand.cores_per_assignment, demand.cores_per_executor is None
     budget = min(demand.cores_left, sum(cores for cores, _ in free))
     room = [cores // unit if single else min(cores // unit, memory // demand.memory_mb) for cores, memory in free]
     assigned, executors, slots = [0] * len(free), 0, list(range(len(free)))
@@ -125,7 +125,7 @@ def test_batched_assignment_matches_assignment_one_unit_at_a_time() -> None:
         free = [(dice.randint(unit or 1, 40), dice.randint(10, 200)) for _ in range(dice.randint(1, 7))]
         demand = Demand(dice.randint(0, 150), dice.choice((0, 1, 3, 10, 2**31 - 1)), unit, dice.randint(1, 10))
         for spread_out in (True, False):
-            assert plan_executors(demand, free, spread_out) == one_by_one(demand, free, spread_out), (demand, free, spread_out)
+            assert plan_cores_per_worker(demand, free, spread_out) == one_by_one(demand, free, spread_out), (demand, free, spread_out)
 
 
 @pytest.mark.parametrize("spread_out", [True, False])
@@ -135,7 +135,7 @@ def test_planning_for_a_thousand_large_workers_is_cheap(spread_out: bool) -> Non
     def planned(cores: int) -> int:
         free, wanted = [(cores - n % 7, 2**20) for n in range(1_000)], 512 * cores + 1
         plan: list[int] = []
-        work = steps(lambda: plan.extend(plan_executors(Demand(wanted, 2**31 - 1, None, 1), free, spread_out)))
+        work = steps(lambda: plan.extend(plan_cores_per_worker(Demand(wanted, 2**31 - 1, None, 1), free, spread_out)))
         assert sum(plan) == wanted
         return work
 
@@ -146,4 +146,4 @@ def test_the_reason_for_an_unreachable_driver_is_truncated() -> None:
     harness = CoreHarness()
     app_id = harness.register_app(an_app())
     harness.handle(events.ApplicationUnreachable(app_id, "\x00" * 8000))
-    assert written(harness.cluster.applications[app_id].problem) <= MESSAGE_LENGTH + 3
+    assert json_size_bytes(harness.cluster.applications[app_id].problem) <= MESSAGE_LENGTH + 3

@@ -65,12 +65,12 @@ def test_payloads_are_bounded_and_never_shown() -> None:
     shown = [
         repr(DriverDescription("jvm", payload=b"secret")),
         repr(ApplicationDescription("a", payload=b"secret")),
-        repr(views.driver(harness.cluster, driver_id)),
-        repr(views.applications(harness.cluster)),
-        repr(ui_views.find_driver(harness.cluster, driver_id)),
-        repr(ui_views.find_application(harness.cluster, app_id)),
-        repr(harness.cluster.json_state()),
-        repr((harness.cluster.explain(driver_id), harness.cluster.explain(app_id))),
+        repr(views.driver_details_json(harness.cluster, driver_id)),
+        repr(views.all_applications_json(harness.cluster)),
+        repr(ui_views.find_driver_row(harness.cluster, driver_id)),
+        repr(ui_views.find_application_row(harness.cluster, app_id)),
+        repr(harness.cluster.state_as_spark_json()),
+        repr((harness.cluster.explain_entity_state(driver_id), harness.cluster.explain_entity_state(app_id))),
     ]
     assert not [text for text in shown if "secret" in text or "c2VjcmV0" in text]
 
@@ -85,16 +85,19 @@ def test_an_unreachable_driver_is_shown_until_it_responds() -> None:
     why = "nowhere:1: no such host"
     outcome = harness.handle(events.ApplicationUnreachable(app_id, why))
     assert not outcome.writes and not outcome.effects and [step.cause for step in outcome.transitions]
-    assert f"Its driver cannot be reached: {why}." in harness.cluster.explain(app_id)
-    row = ui_views.find_application(harness.cluster, app_id)
+    assert f"Its driver cannot be reached: {why}." in harness.cluster.explain_entity_state(app_id)
+    row = ui_views.find_application_row(harness.cluster, app_id)
     assert row is not None and (row.problem, row.address) == (why, "nowhere:1")
-    assert views.applications(harness.cluster)[0]["problem"] == why
+    assert views.all_applications_json(harness.cluster)[0]["problem"] == why
     assert not harness.handle(events.ApplicationUnreachable(app_id, why)).transitions  # The same reason is logged only once.
     harness.handle(events.ApplicationConfirmed(app_id))
-    assert "reached" not in " ".join(harness.cluster.explain(app_id)) and views.applications(harness.cluster)[0]["problem"] == ""
+    assert (
+        "reached" not in " ".join(harness.cluster.explain_entity_state(app_id))
+        and views.all_applications_json(harness.cluster)[0]["problem"] == ""
+    )
     harness.handle(events.ApplicationUnreachable(app_id, "x" * 9999))
-    assert len(str(views.applications(harness.cluster)[0]["problem"])) == 1003  # with an ellipsis
-    assert harness.register_app(an_app(address="nowhere:1")) == app_id and views.applications(harness.cluster)[0]["problem"] == ""
+    assert len(str(views.all_applications_json(harness.cluster)[0]["problem"])) == 1003  # with an ellipsis
+    assert harness.register_app(an_app(address="nowhere:1")) == app_id and views.all_applications_json(harness.cluster)[0]["problem"] == ""
     assert not harness.handle(events.ApplicationUnreachable("app-x", why)).transitions
 
 

@@ -20,7 +20,7 @@ from sparkd.core.transitions import (
     ExecutorEvent,
     UnexpectedEvent,
     WorkerEvent,
-    following,
+    next_state,
 )
 
 #: The valid transitions of each state. Every event that is not listed must be rejected.
@@ -80,15 +80,15 @@ PAIRS = [(kind, state, event) for kind, (_, states, happenings) in TABLES.items(
 def test_each_state_and_event_pair(kind: str, state: Any, event: Any) -> None:
     wanted = EXPECTED.get(f"{kind} {state}", {}).get(event.name)
     if wanted is not None:
-        assert following(TABLES[kind][0], kind, state, event) == wanted
+        assert next_state(TABLES[kind][0], kind, state, event) == wanted
         return
     history = ((5, "A", "B", "some cause"),)
     with pytest.raises(UnexpectedEvent, match=r"x-1 cannot handle .* in state .* State history: A -> B \(some cause\)"):
-        following(TABLES[kind][0], "x-1", state, event, history)
+        next_state(TABLES[kind][0], "x-1", state, event, history)
 
 
 @pytest.mark.parametrize("kind", ["driver", "application", "executor"])
 def test_a_terminal_state_has_no_transitions(kind: str) -> None:
     table, states, _ = TABLES[kind]
-    final = [state for state in states if state.final]  # type: ignore[attr-defined]
+    final = [state for state in states if state.is_final]  # type: ignore[attr-defined]
     assert final and not [pair for pair in table if pair[0] in final]

@@ -46,7 +46,7 @@ def test_a_backlog_with_reservations_does_not_delay_another_user(kind: str, core
         harness.failover()
         harness.connect(worker)
     harness.pass_time(30)
-    assert any(one.purpose == "driver" for one in harness.cluster.reservations())
+    assert any(one.purpose == "driver" for one in harness.cluster.reservation_statuses())
     harness.submit(a_driver(99, owner="never fits"))
     for _ in range(2):
         harness.submit(a_driver(kind=kind, owner="b"))

@@ -14,7 +14,7 @@ from sparkd.core import events
 from sparkd.core.scheduling import admission, victims
 from sparkd.core.scheduling.reservations import FIRST_EXECUTOR_S
 from sparkd.core.scheduling.scheduler import ShapeQueue
-from sparkd.core.stale_restore import mark_uncertain
+from sparkd.core.stale_restore import prepare_records_for_restore
 from sparkd.core.values import DriverDescription, Policy, Queue
 
 DELAY_S, GRACE_S = int(Policy().reservation_delay_s), int(Policy().preemption_grace_s)
@@ -43,7 +43,7 @@ class Site(CoreHarness):
         return self.cluster.applications[app_id].cores_granted
 
     def finish(self, driver_id: str) -> None:
-        self.exit(self.workers[self.driver(driver_id).worker_id], self.driver(driver_id).ref, 0)
+        self.exit(self.workers[self.driver(driver_id).worker_id], self.driver(driver_id).process_ref, 0)
         self.sync()
 
     def fail_over(self) -> None:
@@ -62,11 +62,11 @@ class Site(CoreHarness):
 
     @property
     def used(self) -> dict[str, int]:
-        return {status.queue.name: status.used.cores for status in self.cluster.queues()}
+        return {status.queue.name: status.used.cores for status in self.cluster.queue_statuses()}
 
     @property
     def preempted(self) -> int:
-        return self.cluster.counters["preempted_executors"]
+        return self.cluster.event_counters["preempted_executors"]
 
 
 def job(cores: int | None, queue: str = "", memory: str = "1g", **more: Any) -> DriverDescription:
@@ -103,7 +103,7 @@ def test_jobs_without_executors_do_not_let_drivers_fill_the_cluster(behavior: st
     for minute in range(60):
         site.run(60, step_s=20)
         for one in site.running(ids) if behavior != "registers late" else ():
-            if not site.cluster.applications_of(one):
+            if not site.cluster.applications_of_driver(one):
                 app_id = site.app("", cores, max_cores=4, initial_executors=int(behavior == "releases its executor"), driver_id=one)
                 site.handle(events.RequestExecutors(0, app_id, ((0, 0),)))
                 site.handle(events.KillExecutors(0, app_id, (0,)))
@@ -111,7 +111,7 @@ def test_jobs_without_executors_do_not_let_drivers_fill_the_cluster(behavior: st
         if minute == 5:
             site.fail_over()
     assert running[10] <= 75 and running[-1] == 81
-    assert f"hold 51% of the available capacity: {ids[0]}" in " ".join(site.cluster.explain(ids[-1]))
+    assert f"hold 51% of the available capacity: {ids[0]}" in " ".join(site.cluster.explain_entity_state(ids[-1]))
 
 
 def test_idle_jobs_delay_another_job_for_only_a_minute() -> None:
@@ -192,7 +192,7 @@ def test_nothing_is_reserved_for_what_the_application_holds_itself(worker: dict[
     site.add_worker("special", 16, **worker)
     ids = site.app("etl", 4, **executor), site.app("default", 4)
     site.run(300, step_s=10)
-    assert (*map(site.cores, ids), site.preempted, site.cluster.reservations()) == (8, 312, 0, ())
+    assert (*map(site.cores, ids), site.preempted, site.cluster.reservation_statuses()) == (8, 312, 0, ())
 
 
 def test_a_request_for_a_whole_worker_idles_no_more_than_that_worker() -> None:
@@ -201,7 +201,7 @@ def test_a_request_for_a_whole_worker_idles_no_more_than_that_worker() -> None:
     site.run(DELAY_S + 1)
     for executor in list(site.cluster.applications[busy].executors.values()):
         assert site.idle < 16
-        site.exit(site.workers[executor.worker_id], executor.ref, 0)
+        site.exit(site.workers[executor.worker_id], executor.process_ref, 0)
         site.sync()
     assert site.cores(large) == 16
 
@@ -226,7 +226,7 @@ def test_a_request_that_cannot_start_does_not_keep_others_from_reserving() -> No
     large = site.app("etl", 4, max_cores=4)
     site.run(DELAY_S + 2)
     for executor in list(site.cluster.applications[busy].executors.values()):
-        site.exit(site.workers[executor.worker_id], executor.ref, 0)
+        site.exit(site.workers[executor.worker_id], executor.process_ref, 0)
         site.sync()
     assert site.cores(large) == 4
 
@@ -287,7 +287,9 @@ def test_drivers_of_a_restored_snapshot_that_run_nowhere_are_not_charged() -> No
     ids = [site.submit() for _ in range(60)]
     site.sync()
     running, now_ms = site.running(ids), site.now.wall_ms
-    site.store = {(one.kind, one.id): json.dumps(one.record) for one in mark_uncertain(site.records(), now_ms, now_ms, "restored")}
+    site.store = {
+        (one.kind, one.id): json.dumps(one.record) for one in prepare_records_for_restore(site.records(), now_ms, now_ms, "restored")
+    }
     site.failover()
     for worker in site.workers.values():
         site.connect(worker)
@@ -327,7 +329,7 @@ def test_a_withdrawn_request_preempts_nothing_more(withdrawn_s: int) -> None:
     batch, prod = site.app("batch", 2), site.app("prod", 2, max_cores=16)
     site.run(withdrawn_s)
     site.handle(events.UnregisterApplication(prod))
-    assert site.cluster.reservations() == ()
+    assert site.cluster.reservation_statuses() == ()
     site.run(60)
     assert (site.preempted, site.cores(batch)) == (0 if withdrawn_s < DELAY_S else 8, 32)
 
@@ -368,7 +370,7 @@ def test_a_trickle_of_free_capacity_postpones_preemption_only_for_a_while() -> N
     for number, executor in enumerate(list(site.cluster.applications[batch].executors.values())[:20]):
         assert number > 15 or not site.preempted
         if executor.id in site.cluster.applications[batch].executors:
-            site.exit(site.workers[executor.worker_id], executor.ref, 0)
+            site.exit(site.workers[executor.worker_id], executor.process_ref, 0)
         site.run(10)
     assert site.cores(prod) >= 80
 
@@ -379,12 +381,12 @@ def test_preemption_avoids_a_worker_on_which_the_executors_fail() -> None:
     prod = site.app("prod", 2, max_cores=2)
     site.run(DELAY_S + GRACE_S + 2)
     (failing,) = site.cluster.applications[prod].executors.values()
-    site.exit(site.workers[failing.worker_id], failing.ref, 1)
+    site.exit(site.workers[failing.worker_id], failing.process_ref, 1)
     for _ in range(300):
         site.run(1)
         for one in list(site.cluster.applications[prod].executors.values()):
             if one.worker_id == failing.worker_id:
-                site.exit(site.workers[one.worker_id], one.ref, 1)
+                site.exit(site.workers[one.worker_id], one.process_ref, 1)
     assert (site.cores(prod), site.preempted) == (2, 2)
 
 
@@ -397,7 +399,7 @@ def test_a_review_that_needs_no_victims_examines_no_worker(monkeypatch: pytest.M
     for _ in range(20):
         site.app("prod", 4, max_cores=4)
     site.run(DELAY_S + 5)
-    plans = count_calls(monkeypatch, victims.Search, "plan")
+    plans = count_calls(monkeypatch, victims.Search, "plan_placement_on_worker")
     site.run(5)
     assert (site.preempted, plans) == (20, [])
 
@@ -407,7 +409,7 @@ def test_the_work_of_one_review_is_limited(monkeypatch: pytest.MonkeyPatch) -> N
     site.app("batch", 4)
     for number in range(100):
         site.register_app(an_app(cores=4, memory_mb=1024 + number, max_cores=4, queue="prod"))
-    plans, most = count_calls(monkeypatch, victims.Search, "plan"), 0
+    plans, most = count_calls(monkeypatch, victims.Search, "plan_placement_on_worker"), 0
     for _ in range(10 * (DELAY_S + 5)):
         site.pass_time(0.1)
         most, plans[:] = max(most, len(plans)), []
@@ -417,8 +419,8 @@ def test_the_work_of_one_review_is_limited(monkeypatch: pytest.MonkeyPatch) -> N
 def test_a_fair_queue_does_not_sort_all_applications_for_each_executor(monkeypatch: pytest.MonkeyPatch) -> None:
     site = Site(Queue("default", 100, order="fair"), workers=0, cores=0)
     apps = [site.register_app(an_app(cores=4)) for _ in range(400)]
-    read, entries = [], ShapeQueue.entries
-    monkeypatch.setattr(ShapeQueue, "entries", lambda *args: (read.append(one) or one for one in entries(*args)))
+    read, entries = [], ShapeQueue.entries_in_group
+    monkeypatch.setattr(ShapeQueue, "entries_in_group", lambda *args: (read.append(one) or one for one in entries(*args)))
     for number in range(100):
         site.add_worker(f"w{number}", 16, 65536)
     assert set(map(site.cores, apps)) == {4} and len(read) < 10 * len(apps)
@@ -430,8 +432,8 @@ def test_a_pass_examines_each_blocked_driver_size_once(monkeypatch: pytest.Monke
     app_id = site.app("a")
     for number in range(200):
         site.submit(job(4, "b", f"{4096 + number}m"))
-    checks = count_calls(monkeypatch, admission, "exceeded_limit")
+    checks = count_calls(monkeypatch, admission, "find_exceeded_queue_limit")
     executor = site.cluster.applications[app_id].executors[0]
-    site.exit(site.workers[executor.worker_id], executor.ref, 0)
+    site.exit(site.workers[executor.worker_id], executor.process_ref, 0)
     site.sync()
     assert 200 <= len(checks) <= 2 * 200 + 10

@@ -13,13 +13,13 @@ from sized_cluster import SizedCluster
 
 from sparkd.commands.progress import EXECUTOR_POLL_S, Progress
 from sparkd.core import events
-from sparkd.core.diagnosis import HOST_OOM, StderrScanner, combine
+from sparkd.core.diagnosis import HOST_OOM, StderrScanner, combine_failure_messages
 from sparkd.core.entities import ENDED_EXECUTORS, Driver
-from sparkd.core.measurements import heap_warning
+from sparkd.core.measurements import oversized_heap_warning
 from sparkd.core.values import DriverDescription, ProcessRef, ResourceProfile, Usage
 from sparkd.http import views
 from sparkd.http.log_relay import Tail
-from sparkd.util.stderr_excerpt import excerpt
+from sparkd.util.stderr_excerpt import build_excerpt
 
 TASK = "26/01/02 03:04:05 WARN TaskSetManager: Lost task 0.0 in stage 0.0 (TID 0) (host-1 executor 0): "
 HEAP = "java.lang.OutOfMemoryError: Java heap space\n"
@@ -45,7 +45,7 @@ class Job(CoreHarness):
         self.sync()
 
     def failure(self) -> str:
-        row = views.driver(self.cluster, self.driver_id)
+        row = views.driver_details_json(self.cluster, self.driver_id)
         assert row is not None
         return str(row.get("executor_failure", ""))
 
@@ -88,7 +88,7 @@ def test_a_task_without_heap_names_the_current_size(executor: str, size: str) ->
     lines: list[str] = []
     progress = Progress(Mock(), job.driver_id, lines.append)
     progress.scan_stderr(1, (TASK.replace("executor 0", f"executor {executor}") + HEAP).encode())
-    progress.show_causes({**views.driver(job.cluster, job.driver_id), "state": "FAILED"})
+    progress.report_failure_causes({**views.driver_details_json(job.cluster, job.driver_id), "state": "FAILED"})
     assert size in lines[-1]
 
 
@@ -119,7 +119,9 @@ def test_a_heap_error_in_stderr_names_a_heap_that_fits(log: str, advice: str) ->
     cluster = SizedCluster([(2, 6, 0)] * 3)
     driver = cluster.driver(cluster.start_job().description.driver_id)
     cluster.exhaust_memory(driver, over_limit=False)
-    (message,) = combine("", excerpt(log.encode(), False).cause, views.driver(cluster.cluster, driver.id)["heaps_mb"])
+    (message,) = combine_failure_messages(
+        "", build_excerpt(log.encode(), False).cause, views.driver_details_json(cluster.cluster, driver.id)["heaps_mb"]
+    )
     assert advice in message
 
 
@@ -175,9 +177,9 @@ def test_an_exit_after_the_application_has_finished_needs_proof(code: int, named
 def test_stderr_names_the_option_for_any_chunk_size(log: str, option: str) -> None:
     scanner = StderrScanner()
     for character in log:
-        scanner.feed(character.encode())
+        scanner.scan_stderr_chunk(character.encode())
     assert option in scanner.cause if option else scanner.cause == ""
-    assert excerpt(log.encode(), False).cause == scanner.cause
+    assert build_excerpt(log.encode(), False).cause == scanner.cause
 
 
 @pytest.mark.parametrize(("state", "last_attempt", "count"), [("FAILED", 1, 2), ("FINISHED", 1, 1), ("FAILED", 2, 1)])
@@ -186,7 +188,7 @@ def test_follow_warns_once_and_repeats_the_cause_of_a_failed_attempt(state: str,
     progress = Progress(Mock(), "driver-1", lines.append)
     progress.scan_stderr(1, (TASK + DISK).encode())
     progress.scan_stderr(last_attempt, b"more output\n")
-    progress.show_causes({"state": state})
+    progress.report_failure_causes({"state": state})
     assert sum("disk space" in line for line in lines) == count
 
 
@@ -197,7 +199,7 @@ def test_follow_reports_a_failed_executor_promptly_in_a_long_job() -> None:
     progress = Progress(Mock(driver=lambda _: row), "driver-1", lines.append, clock)
     for number in range(10):
         row["executor_failure"] = f"Executor {number}"
-        progress.poll()
+        progress.poll_driver_if_due()
         clock.return_value += EXECUTOR_POLL_S
     assert len(lines) == 10
 
@@ -208,11 +210,11 @@ async def test_the_web_ui_shows_the_causes_before_the_exception(monkeypatch: pyt
 
     job = Job()
     job.exit_executor(0, 52)
-    job.exit(job.worker, job.driver(job.driver_id).ref, 1)
+    job.exit(job.worker, job.driver(job.driver_id).process_ref, 1)
     job.sync()
     master = FakeMaster()
     monkeypatch.setattr(master, "cluster", lambda: job.cluster)
-    monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", stderr_tail)
+    monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", stderr_tail)
     async with serving(master) as client:
         page = (await client.web(f"/driver/?driverId={job.driver_id}")).body
         assert page.index(b"--executor-memory") < page.index(b"out of disk space") < page.index(b"FileNotFoundException")
@@ -222,26 +224,26 @@ async def test_the_web_ui_shows_the_causes_before_the_exception(monkeypatch: pyt
 @pytest.mark.parametrize(("kind", "advice"), [("python", "--memory 4096m"), ("command", "--memory 4761m")])
 def test_the_heap_warning_suggests_a_size_that_holds_the_jvm(kind, advice):
     driver = Driver("driver-1", 1, DriverDescription(kind), 0, usage=Usage(oversized_heap_mb=4096))
-    assert advice in heap_warning({}, driver)
+    assert advice in oversized_heap_warning({}, driver)
 
 
 @pytest.mark.parametrize("unshared_state", [True, None])
 def test_the_checkpoint_warning_outlasts_the_executor_that_caused_it(unshared_state: bool | None) -> None:
     job = Job()
-    job.exit_executor(0, 0, usage=Usage(cpu_s=1.0, unshared_state=unshared_state).ended())
-    row = views.driver(job.cluster, job.driver_id)
+    job.exit_executor(0, 0, usage=Usage(cpu_s=1.0, unshared_state=unshared_state).without_live_measurements())
+    row = views.driver_details_json(job.cluster, job.driver_id)
     assert row is not None
     lines: list[str] = []
     progress = Progress(Mock(), job.driver_id, lines.append)
-    progress.show_diagnosis(row)
-    progress.show_diagnosis(row)
+    progress.report_new_warnings(row)
+    progress.report_new_warnings(row)
     assert ["checkpointLocation" in line for line in lines] == ([True] if unshared_state else [])
 
 
 @pytest.mark.parametrize("prefix", [": ", "Caused by: ", 'Exception in thread "main" '])
 def test_an_existing_output_directory_is_named_with_the_signs_of_a_killed_write(prefix: str) -> None:
     error = f"{prefix}org.apache.hadoop.mapred.FileAlreadyExistsException: Output directory file:/data/my out already exists\n"
-    cause = excerpt(error.encode(), False).cause
+    cause = build_excerpt(error.encode(), False).cause
     assert all(text in cause for text in ("file:/data/my out ", "killed", "_temporary", "_SUCCESS", "delete"))
 
 
@@ -259,7 +261,7 @@ def test_an_existing_output_directory_is_named_with_the_signs_of_a_killed_write(
     ],
 )
 def test_a_missing_part_of_scalas_library_shows_a_jar_for_another_scala(error: str, actual: str) -> None:
-    cause = excerpt(f": java.lang.{error}\n".encode(), False).cause
+    cause = build_excerpt(f": java.lang.{error}\n".encode(), False).cause
     if actual:
         assert f"Spark has Scala {actual}." in cause and "2.12" in cause and "2.13" in cause
     else:
@@ -268,4 +270,4 @@ def test_a_missing_part_of_scalas_library_shows_a_jar_for_another_scala(error: s
 
 def test_a_rename_conflict_is_not_an_existing_output_directory() -> None:
     error = b": org.apache.hadoop.fs.FileAlreadyExistsException: Rename destination /data/0.json already exists.\n"
-    assert excerpt(error, False).cause == ""
+    assert build_excerpt(error, False).cause == ""

@@ -10,7 +10,7 @@ from sparkd.commands.progress import Progress
 from sparkd.core import events
 from sparkd.core.ownership import Role, User
 from sparkd.core.values import Policy, Queue
-from sparkd.core.visibility import visible
+from sparkd.core.visibility import cluster_view_for_client
 from sparkd.http import views
 
 BUSY = "The job has no executors: no available worker has 1 core(s) and 512 MiB free."
@@ -31,8 +31,10 @@ class BlockedJob(CoreHarness):
 
     def warnings(self, role=Role.OPERATOR):
         """Return the warning in the job's row and the warning in its status."""
-        cluster = visible(self.cluster, User("ada", role))
-        return cluster.executor_shortage(cluster.applications[self.app_id]), views.driver(cluster, self.driver_id).get("warning", "")
+        cluster = cluster_view_for_client(self.cluster, User("ada", role))
+        return cluster.describe_executor_shortage(cluster.applications[self.app_id]), views.driver_details_json(
+            cluster, self.driver_id
+        ).get("warning", "")
 
 
 def test_the_warning_starts_after_a_normal_wait_and_ends_with_the_first_executor():
@@ -45,7 +47,7 @@ def test_the_warning_starts_after_a_normal_wait_and_ends_with_the_first_executor
         f" {job.own_notebook} (sales, user ada) has 2 core(s) and 1024 MiB."
     )
     assert job.warnings() == (BUSY, f"{BUSY} {holders} For details, run `sparkd explain {job.app_id}`.")
-    assert holders in job.cluster.explain(job.driver_id)
+    assert holders in job.cluster.explain_entity_state(job.driver_id)
     job.handle(events.UnregisterApplication(job.own_notebook))
     job.sync()
     job.pass_time(11)
@@ -54,10 +56,10 @@ def test_the_warning_starts_after_a_normal_wait_and_ends_with_the_first_executor
 
 def test_follow_reports_each_shortage_once_while_the_holders_change():
     job = BlockedJob()
-    healthy = views.driver(job.cluster, job.driver_id)
+    healthy = views.driver_details_json(job.cluster, job.driver_id)
     job.pass_time(11)
-    blocked = views.driver(job.cluster, job.driver_id)
-    other_holders = views.driver(visible(job.cluster, User("ada", Role.SUBMITTER)), job.driver_id)
+    blocked = views.driver_details_json(job.cluster, job.driver_id)
+    other_holders = views.driver_details_json(cluster_view_for_client(job.cluster, User("ada", Role.SUBMITTER)), job.driver_id)
     assert blocked["warning"] != other_holders["warning"]
     client = SimpleNamespace()
     lines = []
@@ -65,7 +67,7 @@ def test_follow_reports_each_shortage_once_while_the_holders_change():
     progress = Progress(client, job.driver_id, lines.append, lambda: next(times_s))
     for status, reports in ((blocked, 1), (other_holders, 1), (healthy, 1), (blocked, 2)):
         client.driver = {job.driver_id: status}.get
-        progress.poll()
+        progress.poll_driver_if_due()
         assert lines.count(f"sparkd submit: warning: {BUSY}") == reports
 
 
@@ -74,9 +76,9 @@ def test_only_visible_jobs_are_named():
     job.pass_time(11)
     _, warning = job.warnings(Role.SUBMITTER)
     assert "(sales, user ada) has 2 core(s) and 1024 MiB; other jobs have 3 core(s) and 1536 MiB." in warning
-    view = visible(job.cluster, User("ada", Role.SUBMITTER))
-    assert view.application_warning(view.applications[job.app_id]) == warning
-    shown = " ".join((warning, *view.explain(job.driver_id)))
+    view = cluster_view_for_client(job.cluster, User("ada", Role.SUBMITTER))
+    assert view.application_executor_warning(view.applications[job.app_id]) == warning
+    shown = " ".join((warning, *view.explain_entity_state(job.driver_id)))
     assert not any(word in shown for word in (job.other_notebook, "salaries", "bob"))
 
 
@@ -92,7 +94,7 @@ def test_the_reason_stays_the_same_while_reservations_start_and_expire():
     has_reservation = set()
     for _ in range(30):
         job.pass_time(11)
-        has_reservation.add(bool(job.cluster.reservations()))
+        has_reservation.add(bool(job.cluster.reservation_statuses()))
         assert job.warnings()[0] == BUSY
     assert has_reservation == {False, True}
 
@@ -109,8 +111,8 @@ def test_a_full_queue_names_only_its_own_jobs():
 def test_a_row_does_not_scan_the_processes(monkeypatch):
     job = BlockedJob()
     job.pass_time(11)
-    monkeypatch.delattr("sparkd.core.explain.holders.find")
-    assert job.cluster.executor_shortage(job.cluster.applications[job.app_id]) == BUSY
+    monkeypatch.delattr("sparkd.core.explain.holders.find_capacity_holders")
+    assert job.cluster.describe_executor_shortage(job.cluster.applications[job.app_id]) == BUSY
 
 
 @pytest.mark.parametrize(
@@ -120,7 +122,7 @@ def test_a_row_does_not_scan_the_processes(monkeypatch):
 def test_a_missing_version_or_feature_is_named(options, text):
     harness = CoreHarness()
     harness.add_worker(spark_lines=("4.3", "3.5"), features=())
-    assert text in harness.cluster.executor_warning(harness.submit(a_driver(kind="python", **options)), ())
+    assert text in harness.cluster.driver_executor_warning(harness.submit(a_driver(kind="python", **options)), ())
 
 
 def test_a_queued_driver_names_each_of_the_three_largest_jobs_once():
@@ -129,7 +131,7 @@ def test_a_queued_driver_names_each_of_the_three_largest_jobs_once():
     for _ in range(5):
         harness.register_app(an_app(driver_id=harness.submit(a_driver(name="etl")), max_cores=1))
         harness.sync()
-    _, _, holders = harness.cluster.explain(harness.submit(a_driver()))
+    _, _, holders = harness.cluster.explain_entity_state(harness.submit(a_driver()))
     assert holders.count("(etl) has 2 core(s)") == 3
     assert holders.endswith("other jobs have 4 core(s) and 2048 MiB.")
 
@@ -137,4 +139,4 @@ def test_a_queued_driver_names_each_of_the_three_largest_jobs_once():
 def test_executors_beyond_the_request_are_explained():
     job = BlockedJob()
     job.handle(events.RequestExecutors(0, job.other_notebook, ((0, 1),)))
-    assert "requests 1 executor(s), but keeps 3" in " ".join(job.cluster.explain(job.other_notebook))
+    assert "requests 1 executor(s), but keeps 3" in " ".join(job.cluster.explain_entity_state(job.other_notebook))

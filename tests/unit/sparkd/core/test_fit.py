@@ -19,14 +19,14 @@ def test_a_queue_with_30_percent_runs_a_job_after_a_host_is_lost(options, cores,
     cluster = SizedCluster(maximum=30)
     cluster.lose("w2")
     application = cluster.start_job(options)
-    assert (cores_of(application), application.current_profile(0).heap_mb) == ([cores], heap_mb)
+    assert (cores_of(application), application.effective_resource_profile(0).heap_mb) == ([cores], heap_mb)
 
 
 def test_the_submission_and_explain_name_the_smaller_executor():
     cluster = SizedCluster(maximum=20)
     note = "To fit the maximum of queue team, new executors have 3 core(s) and 11183 MiB instead of 4 core(s) and 14912 MiB."
     assert (cluster.check().warning, cluster.check().note) == ("", note)
-    assert note in cluster.cluster.explain(cluster.start_job().id)
+    assert note in cluster.cluster.explain_entity_state(cluster.start_job().id)
 
 
 @pytest.mark.parametrize(("inventory", "options"), [({}, {CORES: "4"}), ({CORES: "4"}, {})])
@@ -83,7 +83,7 @@ def test_a_queued_driver_needs_only_the_smaller_executor():
     cluster.lose("w2")
     cluster.kill(blocker)
     cluster.sync()
-    assert [(one.owner, one.size.cores) for one in cluster.cluster.reservations()] == [(first, 3)]
+    assert [(one.owner, one.size.cores) for one in cluster.cluster.reservation_statuses()] == [(first, 3)]
     cluster.kill(first)
     assert cores_of(cluster.application_of(second)) == [3]
 
@@ -117,7 +117,7 @@ def test_a_replacement_waits_for_a_busy_worker_instead_of_taking_the_only_large_
     replacement = cluster.replace({CORES: "8"}).id
     cluster.run(6)
     assert cluster.cluster.waiting_reason(replacement) == "No capacity would remain for an executor"
-    assert "waits for another worker" in " ".join(cluster.cluster.explain(replacement))
+    assert "waits for another worker" in " ".join(cluster.cluster.explain_entity_state(replacement))
     cluster.run(300)
     cluster.kill(blocker)
     assert cores_of(cluster.application_of(replacement)) == [8]
@@ -139,7 +139,7 @@ def test_a_worker_that_holds_the_executor_alone_is_not_called_too_small():
     cluster = SizedCluster([(8, 32, 0)])
     cluster.start_job(SMALL_JOB | {"spark.cores.max": "1"})
     queued = cluster.submit(cluster.describe({CORES: "8"}))
-    explanation = " ".join(cluster.cluster.explain(queued))
+    explanation = " ".join(cluster.cluster.explain_entity_state(queued))
     assert "do not fit together" in explanation
     assert "large enough" not in explanation + cluster.cluster.waiting_reason(queued)
 

@@ -57,22 +57,22 @@ def test_a_job_is_warned_exactly_if_it_gets_no_executor():
         lose_some(chance, cluster)
         dry_run = cluster.check(options)
         driver_id = cluster.submit(cluster.describe(options))
-        warning = cluster.cluster.executor_warning(driver_id, ())
+        warning = cluster.cluster.driver_executor_warning(driver_id, ())
         assert warning == dry_run.warning, seed
-        assert not warning or warning in cluster.cluster.explain(driver_id), seed
+        assert not warning or warning in cluster.cluster.explain_entity_state(driver_id), seed
         application = cluster.application_of(driver_id)
         cluster.run(150)
         assert runs_tasks(application, options) != bool(warning), (seed, options, warning)
-        queue = cluster.cluster.queues()[-1]
-        assert queue.maximum.covers(queue.used), seed
+        queue = cluster.cluster.queue_statuses()[-1]
+        assert queue.maximum.can_fit_size(queue.used), seed
         outcomes["warned" if warning else "shrunk" if application.shrunk else "full size"] += 1
         if not warning:
-            chosen = sizes.ProcessSize.of(options, "executor")
-            limit = sizes.count(options, "spark.cores.max") or cluster.policy.default_cores or chosen.cores
-            profile = application.current_profile(0)
+            chosen = sizes.ProcessSize.from_properties(options, "executor")
+            limit = sizes.parse_count_property(options, "spark.cores.max") or cluster.policy.default_cores or chosen.cores
+            profile = application.effective_resource_profile(0)
             assert min(chosen.cores, limit) in (0, profile.cores) and chosen.heap_mb in (0, profile.heap_mb or profile.memory_mb), seed
             lose_some(chance, cluster, spared=cluster.driver(driver_id).worker_id)
-            assert runs_tasks(application, options) != bool(cluster.cluster.executor_warning(driver_id, [application])), seed
+            assert runs_tasks(application, options) != bool(cluster.cluster.driver_executor_warning(driver_id, [application])), seed
     assert min(outcomes[name] for name in ("warned", "shrunk", "full size")) > len(SEEDS) / 20
 
 
@@ -91,7 +91,7 @@ def test_an_accepted_replacement_gets_an_executor():
         assert answer.ok != bool(cluster.check(options).warning), seed
         if answer.ok:
             assert runs_tasks(cluster.application_of(answer.id), options), (seed, options)
-        assert old.is_wanted != answer.ok, seed
+        assert old.should_keep_running != answer.ok, seed
         accepted[answer.ok] += 1
     assert min(accepted[True], accepted[False]) > len(SEEDS) / 10
 
@@ -111,8 +111,8 @@ def advice_after_failure(cluster, application, in_driver, over_limit):
     if over_limit:
         return driver.message
     scanner = diagnosis.StderrScanner()
-    scanner.feed(b": java.lang.OutOfMemoryError: Java heap space\n")
-    return diagnosis.combine("", scanner.cause, cluster.cluster.heaps_mb(driver, [application]))[0]
+    scanner.scan_stderr_chunk(b": java.lang.OutOfMemoryError: Java heap space\n")
+    return diagnosis.combine_failure_messages("", scanner.cause, cluster.cluster.job_heap_sizes_mb(driver, [application]))[0]
 
 
 def test_a_job_runs_with_the_memory_that_its_failure_suggests():

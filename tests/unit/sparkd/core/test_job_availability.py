@@ -20,7 +20,7 @@ def world(request):
 
 def test_a_job_with_zero_retries_fails_although_an_older_worker_requests_its_move(world):
     job = world.job(retries=0)
-    del world.worker_of(job).running[world.driver(job).ref]
+    del world.worker_of(job).running[world.driver(job).process_ref]
     world.report(job, "RELAUNCHING", evicted=True)
     world.run()
     assert world.at(job) == ("FAILED", 1)
@@ -28,7 +28,7 @@ def test_a_job_with_zero_retries_fails_although_an_older_worker_requests_its_mov
 
 def test_retries_back_off_change_the_worker_and_do_not_count_drains(world):
     job = world.job(retries=2)
-    del world.worker_of(job).running[world.driver(job).ref]
+    del world.worker_of(job).running[world.driver(job).process_ref]
     world.report(job, "RELAUNCHING", evicted=True)
     world.run()
     for attempt, backoff_s in ((2, 2), (3, 4)):
@@ -68,7 +68,7 @@ def test_after_a_failover_a_successor_waits_for_the_workers_of_killed_executors(
     world.failover()
     world.connect(own)
     world.run(3)
-    assert world.driver(job).state.queued
+    assert world.driver(job).state.is_queued
     if returns:
         world.connect(other)
     world.run(1 if returns else 5)
@@ -79,7 +79,7 @@ def test_a_timeout_keeps_an_earlier_success_or_kill():
     world = World()
     finished, killed = world.job(timeout_s=1), world.job(timeout_s=1)
     world.disconnect(worker := world.worker_of(finished))
-    world.exit(worker, world.driver(finished).ref, 0)
+    world.exit(worker, world.driver(finished).process_ref, 0)
     world.handle(events.KillDriver(0, killed, by="ada"))
     world.pass_time(2)
     world.connect(worker)
@@ -122,13 +122,13 @@ def test_an_unconfirmed_attempt_keeps_the_name_and_the_record(world, options, st
     world.handle(events.ClearCompleted(0))
     world.run(100)
     assert (world.driver(first).state, world.driver(second).state) == (state, "SUBMITTED")
-    for text in (world.kill(first).message, *(" ".join(world.cluster.explain(one)) for one in (first, second))):
+    for text in (world.kill(first).message, *(" ".join(world.cluster.explain_entity_state(one)) for one in (first, second))):
         assert f"Attempt 1 of {first} may still be running on {lost.info.id}" in text
     world.sync()
     assert world.kill(first, give_up=True).ok if give_up else world.connect(lost)
     world.run()
     world.handle(events.ClearCompleted(0))
-    assert world.driver(second).state == "RUNNING" and world.cluster.driver(first) is None
+    assert world.driver(second).state == "RUNNING" and world.cluster.find_driver(first) is None
 
 
 def test_a_timeout_counts_from_the_submission_across_attempts(world):
@@ -138,7 +138,7 @@ def test_a_timeout_counts_from_the_submission_across_attempts(world):
     assert list(map(world.at, jobs)) == [("RUNNING", 2), ("SUBMITTED", 1)]
     world.run()
     assert list(map(world.at, jobs)) == [("FAILED", 2), ("FAILED", 1)]
-    assert all(world.driver(job).timed_out and not world.driver(job).unconfirmed for job in jobs)
+    assert all(world.driver(job).timed_out and not world.driver(job).unconfirmed_attempts for job in jobs)
 
 
 def test_a_replaced_attempt_loses_its_application_and_cannot_register_another(world):
@@ -146,7 +146,7 @@ def test_a_replaced_attempt_loses_its_application_and_cannot_register_another(wo
     old = world.register_app(an_app(driver_id=job, attempt=1, max_cores=1))
     lost = world.cut_off(job)
     world.run()
-    assert world.cluster.application(old).state == "KILLED"
+    assert world.cluster.find_application(old).state == "KILLED"
     world.handle(events.RegisterApplication(0, an_app(driver_id=job, attempt=1)))
     assert not world.answers[-1].ok
     for attempt in (None, 2):
@@ -196,7 +196,7 @@ def test_a_restarting_driver_gets_its_cores_back_before_a_batch(world, event, co
     world.run(70)
     new = world.register_app(replace(stream, driver_id=job))
     world.sync()
-    assert (world.cores(new), world.cores(batch), world.cluster.reservations()) == (4, 3, ())
+    assert (world.cores(new), world.cores(batch), world.cluster.reservation_statuses()) == (4, 3, ())
 
 
 @pytest.mark.parametrize("options", [{}, {"exclusive": "n", "replace": True}], ids=["plain", "replacement"])
@@ -210,14 +210,14 @@ def test_a_retry_reserves_nothing_during_its_back_off(world: World, options: dic
         world.sync()
         world.end(job, 1)
         world.run(1)
-        assert world.driver(job).state.queued and world.cluster.reservations() == ()
+        assert world.driver(job).state.is_queued and world.cluster.reservation_statuses() == ()
         others = [world.job(cores=4) for _ in world.workers]
         assert [world.driver(other).state for other in others] == ["RUNNING", "RUNNING"]
         for other in others:
             world.end(other, 0)
         world.run(backoff_s + 3)
         world.run(0)
-        assert world.driver(job).state == "RUNNING" and world.cluster.reservations() == ()
+        assert world.driver(job).state == "RUNNING" and world.cluster.reservation_statuses() == ()
 
 
 def test_a_job_with_retries_reserves_nothing_after_its_application_has_ended(world: World) -> None:
@@ -248,7 +248,7 @@ def test_ten_times_as_many_simultaneous_retries_cost_at_most_15_times_as_much(co
             world.register_app(an_app(driver_id=job, max_cores=executors))
         world.sync()
         for job in jobs:
-            world.exit(world.worker_of(job), world.driver(job).ref, 1)
+            world.exit(world.worker_of(job), world.driver(job).process_ref, 1)
         counted = steps(world.run)
         assert {world.at(job) for job in jobs} == {("RUNNING", 2)}
         return counted
@@ -284,11 +284,14 @@ def test_old_and_new_results_share_the_history(world: World, old_code: int, new_
 def test_options_need_a_worker_that_supports_them(options):
     world = World(workers=0)
     world.add_worker(features=("uploads",))
-    assert "Upgrade sparkd" in " ".join(world.cluster.explain(job := world.job(**options))) and world.at(job) == ("SUBMITTED", 1)
+    assert "Upgrade sparkd" in " ".join(world.cluster.explain_entity_state(job := world.job(**options))) and world.at(job) == (
+        "SUBMITTED",
+        1,
+    )
 
 
 @pytest.mark.parametrize("queues", [(), (Queue("default", 100),)])
 def test_explain_names_the_remedy_for_a_large_executor(queues):
     world = World(workers=1, queues=queues)
     world.register_app(an_app(max_cores=1))
-    assert ("spark_queues" in " ".join(world.cluster.explain(world.register_app(an_app(cores=4))))) == (not queues)
+    assert ("spark_queues" in " ".join(world.cluster.explain_entity_state(world.register_app(an_app(cores=4))))) == (not queues)

@@ -8,7 +8,7 @@ import pytest
 from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
-from sparkd.core.crash_loop import in_crash_loop
+from sparkd.core.crash_loop import is_in_crash_loop
 from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.scheduling.restarts import CLAIM_S
 from sparkd.core.values import Policy, ProcessReport, Queue
@@ -49,17 +49,17 @@ class Stream(CoreHarness):
 
     @property
     def cores(self) -> int:
-        return self.cluster.application(self.app).cores_granted
+        return self.cluster.find_application(self.app).cores_granted
 
     @property
     def preempted(self) -> int:
-        return self.cluster.counters["preempted_executors"]
+        return self.cluster.event_counters["preempted_executors"]
 
     def drain(self) -> None:
         self.home.info = replace(self.home.info, decommissioned=True, drained=True)
         self.connect(self.home)
         self.sync()
-        ref = self.driver(self.job).ref
+        ref = self.driver(self.job).process_ref
         self.home.entry(ref, "RELAUNCHING", self.home.running.pop(ref))
         self.sync()
 
@@ -75,7 +75,7 @@ class Stream(CoreHarness):
 
     def restart_on_worker(self, runs: int) -> None:
         driver = self.driver(self.job)
-        report = ProcessReport(driver.ref, "RUNNING", *driver.shape, runs=runs, started_ms=self.now.wall_ms)
+        report = ProcessReport(driver.process_ref, "RUNNING", *driver.cores_and_memory_mb, runs=runs, started_ms=self.now.wall_ms)
         self.handle(events.ProcessChanged(driver.worker_id, report))
 
     def lose_application_with_other_worker(self) -> None:
@@ -157,7 +157,7 @@ def test_an_application_that_registers_during_the_grace_period_keeps_its_reserva
     stream.run(START_S)
     stream.register()
     stream.run(2)
-    assert [(one.owner, one.secured) for one in stream.cluster.reservations()] == [(stream.app, True)] * 2
+    assert [(one.owner, one.secured) for one in stream.cluster.reservation_statuses()] == [(stream.app, True)] * 2
     assert (stream.cores, stream.preempted) == (0, 2)
 
 
@@ -187,7 +187,7 @@ def test_only_a_restart_outside_a_crash_loop_preempts(restarts: int, preempted: 
     stream.lose_application_with_other_worker()
     for runs in range(2, 2 + restarts):
         stream.restart_on_worker(runs)
-    assert in_crash_loop(stream.driver(stream.job), stream.now.wall_ms) == (restarts == 3)
+    assert is_in_crash_loop(stream.driver(stream.job), stream.now.wall_ms) == (restarts == 3)
     stream.run(START_S)
     assert stream.preempted == preempted
 
@@ -224,7 +224,7 @@ def test_a_driver_that_moves_after_repeated_failures_preempts_nothing() -> None:
     stream.handle(events.RequestExecutors(0, stream.batch, ((0, 0),)))
     stream.add_worker("c", 1, 16384, features=(JOB_OPTIONS,))
     driver = stream.driver(stream.job)
-    failed = ProcessReport(driver.ref, "RUNNING", *driver.shape, runs=3, exit_code=1, backoff_s=4.0)
+    failed = ProcessReport(driver.process_ref, "RUNNING", *driver.cores_and_memory_mb, runs=3, exit_code=1, backoff_s=4.0)
     stream.handle(events.ProcessChanged(driver.worker_id, failed))
     stream.await_relaunch()
     stream.run(START_S)

@@ -121,7 +121,7 @@ def test_a_retry_waits_for_a_replaced_executor_that_may_still_run():
     assert not harness.cluster.applications[app_id].executors
 
     harness.handle(events.UnregisterApplication(app_id))
-    harness.exit(driver_worker, harness.driver(driver_id).ref, 1)
+    harness.exit(driver_worker, harness.driver(driver_id).process_ref, 1)
     harness.sync()
     harness.pass_time(60)
     harness.sync()

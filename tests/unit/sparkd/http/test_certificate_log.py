@@ -15,7 +15,7 @@ from http_fakes import FakeMaster, FakeWorker
 from secure_web import SecureWeb
 
 from sparkd.http.monitoring import certificate_log
-from sparkd.http.server import start_master, start_worker
+from sparkd.http.server import start_master_servers, start_worker_server
 from sparkd.settings import RecoverySettings, TlsFiles
 from sparkd.shared.expiry import DAY_S
 
@@ -24,8 +24,8 @@ async def test_the_daemons_log_each_expiring_file(tmp_path, caplog):
     secure = SecureWeb(tmp_path)
     files = {name: secure.ca.issue(name, age_days=720, days=10) for name in ("master", "zookeeper", "host")}
     recovery = RecoverySettings("ZOOKEEPER", zookeeper_url="127.0.0.1:1", zookeeper_tls=TlsFiles(secure.ca.file, files["zookeeper"]))
-    master = await start_master(FakeMaster(replace(secure.master(), recovery=recovery)))
-    worker = await start_worker(FakeWorker(secure.worker()))
+    master = await start_master_servers(FakeMaster(replace(secure.master(), recovery=recovery)))
+    worker = await start_worker_server(FakeWorker(secure.worker()))
     try:
         await until(lambda: str(files["host"]) in caplog.text)
     finally:
@@ -50,5 +50,5 @@ async def test_a_running_daemon_logs_its_loaded_certificate_on_each_of_the_last_
     monkeypatch.setattr(certificate_log, "time", clock)
     monkeypatch.setattr(certificate_log, "asyncio", SimpleNamespace(sleep=sleep))
     with pytest.raises(asyncio.CancelledError):
-        await certificate_log.log_daily(tls)
+        await certificate_log.log_expiry_daily(tls)
     assert re.findall(r"event=certificate_(\w+)", caplog.text) == ["expires"] * 30 + ["expired"] * 2

@@ -8,7 +8,7 @@ from core_harness import CoreHarness, a_driver
 from sparkd.core.features import DISCONNECT_TIMEOUTS, JOB_OPTIONS
 from sparkd.core.values import ProcessRef
 from sparkd.http.monitoring import failed_jobs
-from sparkd.http.steps import finish
+from sparkd.http.steps import run_to_completion
 
 
 class Jobs(CoreHarness):
@@ -27,7 +27,9 @@ class Jobs(CoreHarness):
         return driver_id
 
     def failed(self, after_ms=0):
-        return [driver.id for driver in finish(failed_jobs.find(self.cluster, self.now.wall_ms + after_ms))]
+        return [
+            driver.id for driver in run_to_completion(failed_jobs.find_failed_exclusive_jobs(self.cluster, self.now.wall_ms + after_ms))
+        ]
 
 
 @pytest.fixture

@@ -23,10 +23,10 @@ from secure_web import PASSWORDS, SecureWeb, basic, bearer, user_line
 from sparkd.core.values import DriverDescription
 from sparkd.http import api, connections, server
 from sparkd.http.security import users
-from sparkd.http.security.access import identity_of
+from sparkd.http.security.access import request_identity
 from sparkd.http.security.auth import Identity, Role
 from sparkd.http.security.users import TooManyLogins, Users
-from sparkd.http.ui.formatting import command_line
+from sparkd.http.ui.formatting import format_redacted_command
 
 OPEN = {"/livez", "/readyz", "/leader", "/standby", "/live/leader", "/v1/submissions/readyz", "/login"}
 #: Spark's REST protocol is served by one catch-all route.
@@ -111,9 +111,9 @@ async def test_every_route_of_a_worker(secure: SecureWeb, tmp_path: Path) -> Non
 
 async def test_new_route_is_protected_and_can_read_the_name(secure: SecureWeb, monkeypatch: pytest.MonkeyPatch) -> None:
     async def name(request: web.Request) -> web.Response:
-        return web.json_response(identity_of(request).name)
+        return web.json_response(request_identity(request).name)
 
-    monkeypatch.setattr(api, "add_master_api", lambda app, _: app.router.add_get("/name", name))
+    monkeypatch.setattr(api, "add_master_api_routes", lambda app, _: app.router.add_get("/name", name))
     async with serving(FakeMaster(secure.master()), secure.context()) as client:
         assert (await client.rest("/name")).status == 401
         names = [(await client.rest("/name", headers=headers)).json for headers in (basic("vera"), bearer(sub="airflow"), bearer(sub=7))]
@@ -235,7 +235,7 @@ async def test_tls_connection_over_the_limit_is_closed_without_the_clients_confi
 def test_unreadable_key_file_is_named(secure: SecureWeb) -> None:
     secure.master_key.write_text("not a key")
     with pytest.raises(server.CannotListen, match=r"spark\.sparkd\.web\.tls\.keyFile"):
-        asyncio.run(server.start_master(FakeMaster(secure.master())))
+        asyncio.run(server.start_master_servers(FakeMaster(secure.master())))
 
 
 class TestUsers:
@@ -254,8 +254,10 @@ class TestUsers:
         assert "line=3" in caplog.text and "users_file_unreadable" in caplog.text and "plain-password" not in caplog.text
 
     def test_only_correct_passwords_skip_bcrypt(self, secure: SecureWeb, monkeypatch: pytest.MonkeyPatch) -> None:
-        threads, matches = [], users._matches
-        monkeypatch.setattr(users, "_matches", lambda *arguments: threads.append(threading.current_thread()) or matches(*arguments))
+        threads, matches = [], users._password_matches_hash
+        monkeypatch.setattr(
+            users, "_password_matches_hash", lambda *arguments: threads.append(threading.current_thread()) or matches(*arguments)
+        )
 
         async def check() -> None:
             known, password = Users(secure.users), PASSWORDS["otto"].encode()
@@ -271,7 +273,7 @@ class TestUsers:
         async def check() -> None:
             known, password, release = Users(secure.users), PASSWORDS["otto"].encode(), threading.Event()
             await known.login("otto", password, "office")
-            monkeypatch.setattr(users, "_matches", lambda *_: not release.wait(20))
+            monkeypatch.setattr(users, "_password_matches_hash", lambda *_: not release.wait(20))
             addresses = [str(number // users.PENDING_LIMIT_PER_ADDRESS) for number in range(users.PENDING_LIMIT)]
             queued = [asyncio.create_task(known.login(f"user{number}", b"wrong", address)) for number, address in enumerate(addresses)]
             await asyncio.sleep(0)
@@ -296,4 +298,4 @@ class TestUsers:
     ],
 )
 def test_spark_secret_inside_an_argument_is_redacted(argument: str) -> None:
-    assert "hunter2" not in command_line(("sh", argument))
+    assert "hunter2" not in format_redacted_command(("sh", argument))

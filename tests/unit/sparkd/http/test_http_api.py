@@ -256,13 +256,13 @@ class Encoded:
         self.cost_s, self.cpu, self.now, self.asked = cost_s, 0.0, 100.0, 0
         self.cache = StateCache(lambda: self.now, lambda: self.cpu)
 
-    def json_state(self) -> dict[str, object]:
+    def state_as_spark_json(self) -> dict[str, object]:
         self.asked += 1
         self.cpu += self.cost_s
         return {"cores": self.asked, "status": "ALIVE", "url": "x"}
 
     def cores(self, version: int) -> int:
-        text = self.cache.text(cast(Cluster, self), version)
+        text = self.cache.state_json_text(cast(Cluster, self), version)
         assert '"status"' not in text and '"url"' not in text
         return int(json.loads("{" + text + "}")["cores"])
 

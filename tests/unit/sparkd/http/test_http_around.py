@@ -49,7 +49,7 @@ async def listening(*servers: Server) -> AsyncIterator[list[str]]:
 
 
 def serving_by_server(ask: ensemble.Ensemble) -> dict[str, float]:
-    return {sample.labels["server"]: sample.value for family in ask.metrics() for sample in family.samples}
+    return {sample.labels["server"]: sample.value for family in ask.serving_metrics() for sample in family.samples}
 
 
 async def test_each_server_is_probed_and_servers_without_srvr_are_omitted(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -58,7 +58,7 @@ async def test_each_server_is_probed_and_servers_without_srvr_are_omitted(monkey
         closed = f"127.0.0.1:{free_ports(1)[0]}"
         url = ",".join((serves, waits, forbidden, hangs, reads, closed)) + "/chroot"
         asked = ensemble.Ensemble(RecoverySettings("ZOOKEEPER", zookeeper_url=url))
-        await asked.refresh()
+        await asked.probe_if_stale()
         assert serving_by_server(asked) == {serves: 1, waits: 0, hangs: 0, reads: 0, closed: 0}
 
 
@@ -66,21 +66,21 @@ async def test_concurrent_scrapes_share_one_probe() -> None:
     server = Server(SERVES)
     async with listening(server) as (address,):
         asked = ensemble.Ensemble(RecoverySettings("ZOOKEEPER", zookeeper_url=address))
-        await asyncio.gather(*(asked.refresh() for _ in range(20)))
-        await asked.refresh()
+        await asyncio.gather(*(asked.probe_if_stale() for _ in range(20)))
+        await asked.probe_if_stale()
         assert (server.asked, serving_by_server(asked)) == (1, {address: 1})
 
 
 def test_no_probe_outside_zookeeper_mode() -> None:
     asked = ensemble.Ensemble(RecoverySettings("FILESYSTEM", zookeeper_url=f"127.0.0.1:{free_ports(1)[0]}"))
-    asyncio.run(asked.refresh())
+    asyncio.run(asked.probe_if_stale())
     assert serving_by_server(asked) == {}
 
 
 def measured(settings: WorkerSettings) -> list[Metric]:
     asked = disks.Disks(settings)
-    asyncio.run(asked.refresh())
-    return list(asked.metrics())
+    asyncio.run(asked.refresh_disk_usage())
+    return list(asked.disk_space_metrics())
 
 
 def test_hung_disk_does_not_block_metrics(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,17 +94,17 @@ def test_hung_disk_does_not_block_metrics(tmp_path: Path, monkeypatch: pytest.Mo
         return [(tmp_path, 2, 1)]
 
     async def history() -> None:
-        monkeypatch.setattr(disks, "space", lambda _: [(tmp_path, 4, 3)])
-        while not next(iter(asked.metrics())).samples:
-            await asked.refresh()
-        monkeypatch.setattr(disks, "space", space)
+        monkeypatch.setattr(disks, "measure_disk_space", lambda _: [(tmp_path, 4, 3)])
+        while not next(iter(asked.disk_space_metrics())).samples:
+            await asked.refresh_disk_usage()
+        monkeypatch.setattr(disks, "measure_disk_space", space)
         for _ in range(3):
-            await asked.refresh()
-            assert [family.samples[0].value for family in asked.metrics()] == [4, 3]
+            await asked.refresh_disk_usage()
+            assert [family.samples[0].value for family in asked.disk_space_metrics()] == [4, 3]
         assert len(calls) < 2
         hangs.set()
-        while next(iter(asked.metrics())).samples[0].value == 4:
-            await asked.refresh()
+        while next(iter(asked.disk_space_metrics())).samples[0].value == 4:
+            await asked.refresh_disk_usage()
 
     try:
         asyncio.run(history())

@@ -15,8 +15,8 @@ import pytest
 from http_fakes import FakeMaster, master_settings, serving
 
 from sparkd.client.rest import Token
-from sparkd.config.values import token_key
-from sparkd.http.security.auth import Authenticator, BadToken, sign, verify
+from sparkd.config.values import parse_token_key
+from sparkd.http.security.auth import Authenticator, BadToken, sign, verify_token
 from sparkd.settings import RestSettings
 
 KEY = b"Visit https://spark.apache.org to download Apache Spark."
@@ -39,13 +39,13 @@ HS256 = {"alg": "HS256"}
 
 
 def test_the_token_of_sparks_own_documentation() -> None:
-    verify(SPARKS_TOKEN, KEY, NOW_S)
+    verify_token(SPARKS_TOKEN, KEY, NOW_S)
 
 
 @pytest.mark.parametrize("claims", [{}, {"exp": NOW_S + 1}, {"nbf": NOW_S}, {"exp": int(NOW_S) + 1, "sub": "x"}, {"exp": None}])
 def test_good_tokens(claims: dict[str, Any]) -> None:
-    verify(sign(claims, KEY), KEY, NOW_S)
-    verify(token(HS256, claims), KEY, NOW_S)
+    verify_token(sign(claims, KEY), KEY, NOW_S)
+    verify_token(token(HS256, claims), KEY, NOW_S)
 
 
 BAD = {
@@ -86,13 +86,13 @@ BAD = {
 @pytest.mark.parametrize("name", BAD)
 def test_bad_tokens(name: str) -> None:
     with pytest.raises(BadToken) as caught:
-        verify(BAD[name], KEY, NOW_S)
+        verify_token(BAD[name], KEY, NOW_S)
     assert not BAD[name] or BAD[name] not in str(caught.value)
 
 
 def test_empty_key_rejects_every_token() -> None:
     with pytest.raises(BadToken):
-        verify(sign({}, b""), b"", NOW_S)
+        verify_token(sign({}, b""), b"", NOW_S)
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ def test_empty_key_rejects_every_token() -> None:
     ],
 )
 def test_gate(settings: RestSettings, remote: str | None, headers: dict[str, str], status: int | None) -> None:
-    refusal = Authenticator(settings, lambda: NOW_S).check(remote, headers)
+    refusal = Authenticator(settings, lambda: NOW_S).find_rejection(remote, headers)
     assert (refusal.status if refusal else None) == status
 
 
@@ -149,7 +149,7 @@ NEW, OLD = "bmV3IG5ldyBuZXcgbmV3IG5ldyBuZXcgbmV3IG5ldyA", "b2xkIG9sZCBvbGQgb2xkI
 
 def bearer(key: str) -> dict[str, str]:
     """Return the Authorization header of a client with this key."""
-    return Token(key=token_key(key)).header(NOW_S)
+    return Token(key=parse_token_key(key)).header(NOW_S)
 
 
 class TestKeyRotation:
@@ -165,23 +165,23 @@ class TestKeyRotation:
     @pytest.mark.parametrize("started_with", [OLD, NEW])
     def test_both_keys_are_accepted_until_the_old_key_expires(self, keys: Path, started_with: str) -> None:
         now = NOW_S
-        gate = Authenticator(RestSettings(token_key=token_key(started_with), token_keys_file=keys), lambda: now)
-        assert [gate.check("a", bearer(key)) for key in (OLD, NEW, OLD)] == [None] * 3
+        gate = Authenticator(RestSettings(token_key=parse_token_key(started_with), token_keys_file=keys), lambda: now)
+        assert [gate.find_rejection("a", bearer(key)) for key in (OLD, NEW, OLD)] == [None] * 3
         assert gate.old_key_requests == (2 if started_with == NEW else 0)
         now += 11
-        assert gate.check("a", bearer(NEW)) is None
+        assert gate.find_rejection("a", bearer(NEW)) is None
         if started_with == NEW:
-            refusal = gate.check("a", bearer(OLD))
+            refusal = gate.find_rejection("a", bearer(OLD))
             assert refusal and "its signing key was rotated" in refusal.why
 
     def test_running_master_picks_up_a_new_keys_file(self, keys: Path) -> None:
-        gate = Authenticator(RestSettings(token_key=token_key(OLD), token_keys_file=keys), lambda: NOW_S)
+        gate = Authenticator(RestSettings(token_key=parse_token_key(OLD), token_keys_file=keys), lambda: NOW_S)
         named = keys.read_text()
         keys.unlink()
-        assert gate.check("a", bearer(NEW)) is not None
+        assert gate.find_rejection("a", bearer(NEW)) is not None
         keys.write_text(named)
         keys.chmod(0o640)
-        assert gate.check("a", bearer(NEW)) is None
+        assert gate.find_rejection("a", bearer(NEW)) is None
 
     @pytest.mark.parametrize(("text", "mode"), [("short\n", 0o640), (f"{OLD} soon\n", 0o640), (f"{OLD}\n", 0o644)])
     def test_invalid_keys_file_is_ignored_and_logged_without_its_content(
@@ -189,14 +189,14 @@ class TestKeyRotation:
     ) -> None:
         keys.write_text(text)
         keys.chmod(mode)
-        gate = Authenticator(RestSettings(token_key=token_key(NEW), token_keys_file=keys), lambda: NOW_S)
-        assert gate.check("a", bearer(NEW)) is None
-        assert gate.check("a", bearer(OLD)) is not None
+        gate = Authenticator(RestSettings(token_key=parse_token_key(NEW), token_keys_file=keys), lambda: NOW_S)
+        assert gate.find_rejection("a", bearer(NEW)) is None
+        assert gate.find_rejection("a", bearer(OLD)) is not None
         assert str(keys) in caplog.text
         assert text.split()[0] not in caplog.text
 
     def test_each_client_with_the_old_key_is_logged_once(self, keys: Path, caplog: pytest.LogCaptureFixture) -> None:
-        gate = Authenticator(RestSettings(token_key=token_key(NEW), token_keys_file=keys), lambda: NOW_S)
+        gate = Authenticator(RestSettings(token_key=parse_token_key(NEW), token_keys_file=keys), lambda: NOW_S)
         for source in ("10.0.0.1", "10.0.0.1", "10.0.0.2"):
-            gate.check(source, bearer(OLD))
+            gate.find_rejection(source, bearer(OLD))
         assert [record.getMessage().split()[1] for record in caplog.records] == ["source=10.0.0.1", "source=10.0.0.2"]

@@ -38,7 +38,7 @@ async def test_codes(status: MasterStatus, connected: bool, codes: tuple[int, ..
 @pytest.mark.parametrize(("latch", "code"), [("", 503), ("/spark/election/latch-0000000001", 200)])
 async def test_a_connected_standby_is_ready_only_with_a_latch(latch: str, code: int) -> None:
     daemon = FakeMaster(reported_status=MasterStatus.STANDBY)
-    daemon.coordination = lambda: {"engine": "ZOOKEEPER", "connected": True, "latch": latch}
+    daemon.coordination_status = lambda: {"engine": "ZOOKEEPER", "connected": True, "latch": latch}
     async with serving(daemon) as client:
         assert [(await client.web(page)).status for page in ("/readyz", "/standby")] == [code, 200]
 

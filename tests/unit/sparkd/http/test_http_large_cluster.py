@@ -96,10 +96,10 @@ async def test_concurrent_reads_do_bounded_work_per_loop_iteration(monkeypatch: 
         assert {reply.status for reply in replies} == {200}
         by_path = dict(zip(web + rest, replies, strict=True))
         assert [row["id"] for row in by_path["/json/"].json["activedrivers"]] == ids
-        assert by_path["/json/activedrivers"].json == {"activedrivers": daemon.core.json_state()["activedrivers"]}
+        assert by_path["/json/activedrivers"].json == {"activedrivers": daemon.core.state_as_spark_json()["activedrivers"]}
         assert [row["id"] for row in by_path[f"{API}/drivers"].json["drivers"]] == ids
         assert by_path[f"{API}/state"].json["cluster"]["drivers"] == {"SUBMITTED": QUEUED, "RUNNING": 1}
-        assert by_path[rest[-1]].json["sentences"] == list(daemon.core.explain(ids[-2]))
+        assert by_path[rest[-1]].json["sentences"] == list(daemon.core.explain_entity_state(ids[-2]))
         assert f"{QUEUED - 1} driver(s) are ahead of it in the queue".encode() in by_path[web[-1]].body
         assert b"9950 driver(s) are ahead of it in the queue" in by_path["/?find=true&queue=200"].body
         head = await client.web("/json/", "HEAD")
@@ -119,7 +119,7 @@ def record_refreshes(monkeypatch: pytest.MonkeyPatch) -> asyncio.Queue[dict[str,
             files.clear()
 
     monkeypatch.setattr(uploads, "REFRESH_S", 0.0)
-    monkeypatch.setattr(uploads.Uploads, "_keep", keep)
+    monkeypatch.setattr(uploads.Uploads, "_retain_and_fetch_missing", keep)
     return refreshes
 
 
@@ -141,7 +141,7 @@ async def test_the_upload_refresh_does_bounded_work_and_keeps_every_file(monkeyp
 async def test_the_upload_refresh_ignores_a_discarded_cluster_state(monkeypatch: pytest.MonkeyPatch) -> None:
     daemon = master_with(1)
     reloaded = master_with(1, replace(UNPLACEABLE, uploads=(Upload("file", "data", "a" * 64, 1),))).core
-    monkeypatch.setattr(Claims, "add", lambda *_: setattr(daemon, "core", reloaded))  # The scan calls this method for each driver.
+    monkeypatch.setattr(Claims, "claim_files", lambda *_: setattr(daemon, "core", reloaded))  # The scan calls this method for each driver.
     refreshes = record_refreshes(monkeypatch)
     async with serving(daemon):
         assert await refreshes.get() == {"a" * 64: 1}
@@ -170,7 +170,7 @@ async def test_the_web_ui_does_bounded_work_for_long_command_lines() -> None:
 
 @pytest.mark.parametrize("padding", range(70, 100, 3))
 def test_a_shortened_command_line_shows_no_part_of_a_password(padding: int) -> None:
-    shown = ui_format.command_line(["x" * padding + "=ftp://user:ZZZZZZZZZZ@host/file", "next"], 100)
+    shown = ui_format.format_redacted_command(["x" * padding + "=ftp://user:ZZZZZZZZZZ@host/file", "next"], 100)
     assert "Z" not in shown and shown.endswith("…")
 
 
@@ -258,7 +258,7 @@ async def test_requests_that_wait_for_the_store_hold_no_large_body_without_a_slo
             waiting.append(True)
             return await stored.wait()
 
-        daemon.settled = settled  # type: ignore[method-assign]
+        daemon.wait_until_stored = settled  # type: ignore[method-assign]
         replies = asyncio.gather(*(client.rest(f"{API}/drivers") for _ in range(6)))
         await until(lambda: len(waiting) >= pacing.LARGE_RESPONSES)
         for _ in range(200):

@@ -13,10 +13,10 @@ from aiohttp import web
 from http_fakes import LOOPBACK, FakeMaster, FakeWorker, master_settings, serving
 from polling import DEADLINE_S
 
-from sparkd.config.loader import load_master, load_worker
+from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.http import connections, server
 from sparkd.http import responses as answers
-from sparkd.http.server import CannotListen, start_master, start_worker
+from sparkd.http.server import CannotListen, start_master_servers, start_worker_server
 from sparkd.localcluster.spec import free_ports
 from sparkd.util.log_limit import LINE_LIMIT, LogLimit
 
@@ -39,7 +39,7 @@ def test_port_in_use_is_reported_and_other_ports_are_closed(which: str, names: s
 
         async def start() -> None:
             with pytest.raises(CannotListen, match=f":{taken} .*{names}"):
-                await (start_worker(daemon) if which == "worker" else start_master(daemon))
+                await (start_worker_server(daemon) if which == "worker" else start_master_servers(daemon))
 
         asyncio.run(start())
         socket.create_server(("127.0.0.1", free)).close()
@@ -48,11 +48,11 @@ def test_port_in_use_is_reported_and_other_ports_are_closed(which: str, names: s
 async def test_non_local_bind_address_is_reported() -> None:
     daemon = FakeMaster(settings=replace(master_settings(), web=replace(LOOPBACK, host="192.0.2.1")))
     with pytest.raises(CannotListen, match=r"192\.0\.2\.1:0"):
-        await start_master(daemon)
+        await start_master_servers(daemon)
 
 
 async def test_rest_can_be_off() -> None:
-    running = await start_master(FakeMaster(settings=master_settings(enabled=False)))
+    running = await start_master_servers(FakeMaster(settings=master_settings(enabled=False)))
     assert running.web_port and not running.rest_port
     await running.close()
 
@@ -249,7 +249,7 @@ async def test_client_that_stops_reading_is_disconnected(monkeypatch: pytest.Mon
 
     app, running = web.Application(), server.RunningServers()
     app.router.add_get("/livez", endless)
-    port = await running._add(app, "127.0.0.1", 0, 1, "a test", "")
+    port = await running._start_server(app, "127.0.0.1", 0, 1, "a test", "")
     with socket.create_connection(("127.0.0.1", port)) as stalled:
         stalled.sendall(GOOD)
         await asyncio.wait_for(failed.wait(), 60)
@@ -271,7 +271,7 @@ async def test_internal_error_is_logged_and_not_disclosed(caplog: pytest.LogCapt
 
 
 async def test_close_disconnects_idle_connections() -> None:
-    running = await start_master(FakeMaster())
+    running = await start_master_servers(FakeMaster())
     reader, writer = await asyncio.open_connection("127.0.0.1", running.web_port)
     writer.write(GOOD)
     assert (await reader.readline()).startswith(b"HTTP/1.1 200")
@@ -291,7 +291,11 @@ async def test_close_disconnects_idle_connections() -> None:
 async def test_request_header_size_admits_a_large_cookie(kind: str, options: str, size: int, status: int) -> None:
     environ = {"SPARK_DAEMON_JAVA_OPTS": options}
     arguments = ["-h", "127.0.0.1", "--webui-port", "0"]
-    loaded = load_master(arguments, environ) if kind == "master" else load_worker([*arguments, "spark://127.0.0.1:7077"], environ)
+    loaded = (
+        load_master_settings(arguments, environ)
+        if kind == "master"
+        else load_worker_settings([*arguments, "spark://127.0.0.1:7077"], environ)
+    )
     daemon: Any = FakeMaster() if kind == "master" else FakeWorker()
     daemon.settings = replace(daemon.settings, web=loaded.web)
     async with serving(daemon) as client:

@@ -18,7 +18,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport
-from sparkd.http.monitoring.disks import directories
+from sparkd.http.monitoring.disks import monitored_directories
 from sparkd.http.monitoring.metrics import MasterCollector
 from sparkd.http.security.auth import Authenticator
 
@@ -97,7 +97,7 @@ def test_standby_is_ready_while_connected_to_the_election(connected: bool) -> No
 
 def test_scratch_directories_are_read_from_the_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SPARK_LOCAL_DIRS", f"{tmp_path}/a, {tmp_path}/b")
-    assert directories(FakeWorker().settings)[-2:] == [tmp_path / "a", tmp_path / "b"]
+    assert monitored_directories(FakeWorker().settings)[-2:] == [tmp_path / "a", tmp_path / "b"]
 
 
 def test_a_worker() -> None:

@@ -20,21 +20,23 @@ from oidc_provider import DISCOVERY, Provider
 from secure_web import SecureWeb, basic, bearer
 
 from sparkd import audit
-from sparkd.config.users import parse
+from sparkd.config.users import parse_users_file
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.ownership import Role
 from sparkd.core.states import MasterStatus
 from sparkd.http.security import oidc, oidc_keys
 from sparkd.http.security.auth import BadToken
-from sparkd.http.security.oidc_keys import ProviderKeys, signing_keys
+from sparkd.http.security.oidc_keys import ProviderKeys, parse_signing_keys
 from sparkd.settings import OidcSettings
 from sparkd.util import tls
-from sparkd.util.jws import base64url
+from sparkd.util.jws import encode_base64url
 from sparkd.util.tasks import Tasks
 
 KILL_ALL = "/v1/submissions/killall"
 SETTINGS = OidcSettings("https://provider", "spark", viewer_groups=("staff",), operator_groups=("ops",))
-USERS = parse("ada::submitter:spark-ada:::s1\nvera::viewer\nbob::removed\nshared::submitter:spark-shared:*::s2\nadmin::operator\n")
+USERS = parse_users_file(
+    "ada::submitter:spark-ada:::s1\nvera::viewer\nbob::removed\nshared::submitter:spark-shared:*::s2\nadmin::operator\n"
+)
 
 
 @pytest.fixture
@@ -80,15 +82,15 @@ def responding(response: web.Response):
 def test_name_selects_a_listed_user_before_groups_count(name: str, groups: object, expected: tuple | None) -> None:
     if expected is None:
         with pytest.raises(BadToken):
-            oidc.select_user(name, groups, USERS, SETTINGS)
+            oidc.map_to_cluster_identity(name, groups, USERS, SETTINGS)
     else:
-        found = oidc.select_user(name, groups, USERS, SETTINGS)
+        found = oidc.map_to_cluster_identity(name, groups, USERS, SETTINGS)
         assert (found.name, found.role, found.user is not None) == expected
 
 
 def test_only_an_email_address_needs_verification() -> None:
-    assert oidc.name_in({"sub": "4711"}, "sub") == "4711"
-    assert oidc.name_in({"email": "a@b", "email_verified": "true"}, "email") == "a@b"
+    assert oidc.read_name_claim({"sub": "4711"}, "sub") == "4711"
+    assert oidc.read_name_claim({"email": "a@b", "email_verified": "true"}, "email") == "a@b"
 
 
 @pytest.mark.filterwarnings("ignore:The RSA key")
@@ -96,9 +98,16 @@ def test_only_strong_public_signing_keys_verify(tmp_path: Path) -> None:
     strong, weak = (rsa.generate_private_key(65537, bits) for bits in (2048, 1024))
     to_jwk, signer = jwt.algorithms.RSAAlgorithm.to_jwk, Provider(tmp_path / "provider")
     public = to_jwk(strong.public_key(), True)
-    unusable = [{"kty": "oct", "k": base64url(bytes(32))}, public | {"use": "enc"}, to_jwk(strong, True), {"kty": "RSA"}, {"kty": []}, 7]
-    assert signing_keys({"keys": unusable}) == []
-    keys = signing_keys({"keys": [*unusable, signer.public_key(), public, to_jwk(weak.public_key(), True)]})
+    unusable = [
+        {"kty": "oct", "k": encode_base64url(bytes(32))},
+        public | {"use": "enc"},
+        to_jwk(strong, True),
+        {"kty": "RSA"},
+        {"kty": []},
+        7,
+    ]
+    assert parse_signing_keys({"keys": unusable}) == []
+    keys = parse_signing_keys({"keys": [*unusable, signer.public_key(), public, to_jwk(weak.public_key(), True)]})
     claims = {"iss": SETTINGS.issuer, "aud": ["other", "spark"], "iat": 1, "exp": time.time() + 3600}
     assert oidc.verified_claims(jwt.encode(claims, strong, "RS256"), keys, SETTINGS) == claims
     with pytest.raises(BadToken):
@@ -113,7 +122,7 @@ async def test_roles_and_invalid_tokens_on_both_ports(provider: Provider, tmp_pa
     changes += [{"exp": []}, {"iat": None}, {"nbf": now + 3600}, {"email_verified": None}, {"email_verified": "false"}]
     invalid = [provider.token(**change) for change in changes]
     invalid += [provider.token(name, groups=["ops"]) for name in (None, "", ["ada@example.org"], "a\nb", "a" * 300)]
-    invalid += [other.token(), provider.token("eve@example.org"), valid.rpartition(".")[0] + ".", base64url(b"[" * 4000) + ".e30."]
+    invalid += [other.token(), provider.token("eve@example.org"), valid.rpartition(".")[0] + ".", encode_base64url(b"[" * 4000) + ".e30."]
     invalid += [jwt.encode(claims, None, "none"), jwt.encode(claims, provider.public_key()["x"], "HS256", {"kid": provider.key_id})]
     table = [(valid, 200, 200), (provider.token("eve", groups=["ops"]), 200, 200), (provider.token("eve", groups=["staff"]), 200, 403)]
     async with master(provider, tmp_path) as client:
@@ -155,8 +164,8 @@ async def test_separate_users_own_their_submissions(provider: Provider, tmp_path
 
 
 def test_only_the_listed_user_manages_others() -> None:
-    users = parse("ada@example.org::submitter:spark-ada::manages=ci:s1\n")
-    managed = [oidc.select_user(name, ["staff"], users, SETTINGS).manages for name in ("Ada@example.org", "ada")]
+    users = parse_users_file("ada@example.org::submitter:spark-ada::manages=ci:s1\n")
+    managed = [oidc.map_to_cluster_identity(name, ["staff"], users, SETTINGS).manages for name in ("Ada@example.org", "ada")]
     assert managed == [("ci",), ()]
 
 
@@ -170,7 +179,7 @@ async def test_links_to_the_leader_stay_behind_the_proxy(provider: Provider, tmp
 
 async def test_restart_while_the_provider_hangs(provider: Provider, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(oidc_keys, "TIMEOUT_S", 3600)  # A request that waited for the provider would fail the test.
-    await ProviderKeys(provider.settings(), tmp_path / "state", Tasks("test")).refresh()
+    await ProviderKeys(provider.settings(), tmp_path / "state", Tasks("test")).refresh_keys()
     provider.handlers[DISCOVERY] = asyncio.Event().wait
     async with master(provider, tmp_path) as client:
         for headers in (header(provider.token()), basic("otto"), bearer()):
@@ -201,7 +210,7 @@ async def test_downloads_are_shared_and_rate_limited(provider: Provider, tmp_pat
     (tmp_path / oidc_keys.FILE_NAME).write_text("[damaged")
     keys = ProviderKeys(provider.settings(), tmp_path, Tasks("test"), lambda: now[0])
     for now[0], downloads in ((0, 1), (oidc_keys.MIN_INTERVAL_S - 1, 1), (oidc_keys.MIN_INTERVAL_S, 2)):
-        await asyncio.gather(*(keys.refresh() for _ in range(5)))
+        await asyncio.gather(*(keys.refresh_keys() for _ in range(5)))
         assert provider.requests == [DISCOVERY, "/keys"] * downloads
 
 
@@ -221,7 +230,7 @@ async def test_downloads_are_shared_and_rate_limited(provider: Provider, tmp_pat
 )
 async def test_failed_download_keeps_the_known_keys(provider: Provider, tmp_path: Path, caplog, monkeypatch, fault, reason) -> None:
     settings, issuer = provider.settings(), provider.issuer
-    await ProviderKeys(settings, tmp_path, Tasks("test")).refresh()
+    await ProviderKeys(settings, tmp_path, Tasks("test")).refresh_keys()
     provider.rotate("second")
     provider.handlers = {
         "issuer": {DISCOVERY: responding(web.json_response({"issuer": f"{issuer}/x", "jwks_uri": f"{issuer}/keys"}))},
@@ -236,12 +245,14 @@ async def test_failed_download_keeps_the_known_keys(provider: Provider, tmp_path
         monkeypatch.setattr(oidc_keys, "TIMEOUT_S", 0.05)
     ca_file = {"certificate": None, "no CA file": tmp_path / "missing"}.get(fault, settings.ca_file)
     keys = ProviderKeys(replace(settings, ca_file=ca_file), tmp_path, Tasks("test"))
-    await keys.refresh()
+    await keys.refresh_keys()
     assert [key.key_id for key in keys.keys] == ["first"]
     assert re.search(f"event=oidc_keys_not_updated .*{reason}", caplog.text)
 
 
-ADDRESSES = parse("Kim@x.org::viewer\nolga@x.org::removed\nal@x.org::viewer\nAl@x.org::operator\njo@x.org::viewer\nJo@x.org::removed\n")
+ADDRESSES = parse_users_file(
+    "Kim@x.org::viewer\nolga@x.org::removed\nal@x.org::viewer\nAl@x.org::operator\njo@x.org::viewer\nJo@x.org::removed\n"
+)
 
 
 @pytest.mark.parametrize(
@@ -256,7 +267,7 @@ ADDRESSES = parse("Kim@x.org::viewer\nolga@x.org::removed\nal@x.org::viewer\nAl@
 )
 def test_addresses_ignore_ascii_case(claim: str, name: str, expected: str | None) -> None:
     with contextlib.nullcontext() if expected else pytest.raises(BadToken, match=f"claim email is {name}"):
-        assert oidc.select_user(name, ["ops"], ADDRESSES, replace(SETTINGS, name_claim=claim)).name == expected
+        assert oidc.map_to_cluster_identity(name, ["ops"], ADDRESSES, replace(SETTINGS, name_claim=claim)).name == expected
 
 
 async def test_revoked_address_covers_each_spelling(provider: Provider, tmp_path: Path) -> None:
@@ -289,7 +300,7 @@ async def test_claims_of_common_providers(provider: Provider, tmp_path: Path, mo
 def test_both_issuers_of_google(tmp_path: Path, issuer: str) -> None:
     signer, settings = Provider(tmp_path / "provider"), replace(SETTINGS, issuer="https://accounts.google.com")
     signer.issuer = issuer
-    assert oidc.verified_claims(signer.token(), signing_keys({"keys": [signer.public_key()]}), settings)["iss"] == issuer
+    assert oidc.verified_claims(signer.token(), parse_signing_keys({"keys": [signer.public_key()]}), settings)["iss"] == issuer
 
 
 async def test_rejected_login_logs_the_claim(provider: Provider, tmp_path: Path, caplog) -> None:
@@ -303,7 +314,7 @@ async def test_rejected_login_logs_the_claim(provider: Provider, tmp_path: Path,
         "claim groups is missing": UNLISTED,
         "'/ops'": UNLISTED | {"groups": ["/ops"]},
     }
-    audit.flush()
+    audit.flush_suppressed_counts()
     async with master(provider, tmp_path) as client:
         for text, claims in cases.items():
             assert (await client.web("/json/", headers=header(provider.token(**claims)))).status == 403

@@ -18,12 +18,12 @@ from http_fakes import WORKER, FakeMaster, master_settings, serving
 from polling import DEADLINE_S, NEVER_S
 from secure_web import KEY, SecureWeb
 
-from sparkd.config.users import line
+from sparkd.config.users import format_user_line
 from sparkd.core import events
 from sparkd.core.entities import Application
 from sparkd.core.job_progress import MAX_JOBS, MAX_STAGES, JobProgress, Stage, parse_stages
 from sparkd.core.ownership import Role, User
-from sparkd.core.user_tokens import user_key
+from sparkd.core.user_tokens import derive_user_signing_key
 from sparkd.core.values import ApplicationDescription, DriverDescription
 from sparkd.http import log_relay, progress
 from sparkd.http.proxy import status_api
@@ -118,13 +118,16 @@ def test_stages_have_times_and_printable_names() -> None:
     ended = {"stageId": 2, "status": "COMPLETE", "completionTime": "2026-01-01T00:00:01.000GMT", "name": "\x1b[2J\n\ud800" + "x" * 500}
     parsed = parse_stages(encode({}, ended), complete=True)
     assert parsed.stages[0] == Stage(2, 0, "?[2J??" + "x" * 114, "COMPLETE", 40, 12, 4, 2, 1767225600250, 1767225601000)
-    assert (parsed.summary, parsed.truncated) == (SUMMARY, False)
+    assert (parsed.progress_summary_line, parsed.truncated) == (SUMMARY, False)
 
 
 def test_many_stages_are_limited_and_summarized() -> None:
     parsed = parse_stages(encode(*({"stageId": 200 - number, "numFailedTasks": 0} for number in range(MAX_STAGES + 1))), complete=True)
-    assert parsed.summary == "stage 101: 12/40 tasks, stage 102: 12/40 tasks, stage 103: 12/40 tasks, 97 more stages, 0 executors"
-    assert (parsed.brief, parsed.truncated) == ("1200/4000 tasks, 0 executors", True)
+    assert (
+        parsed.progress_summary_line
+        == "stage 101: 12/40 tasks, stage 102: 12/40 tasks, stage 103: 12/40 tasks, 97 more stages, 0 executors"
+    )
+    assert (parsed.short_progress_text, parsed.truncated) == ("1200/4000 tasks, 0 executors", True)
 
 
 @pytest.mark.parametrize(
@@ -144,7 +147,7 @@ def test_many_stages_are_limited_and_summarized() -> None:
 )
 async def test_unusual_responses(ui: SparkUi, expected: str) -> None:
     async with ui.serving(), asyncio.timeout(DEADLINE_S):
-        assert expected in (await status_api.fetch_stages(None, application(ui.url), ["active"])).summary
+        assert expected in (await status_api.fetch_stages(None, application(ui.url), ["active"])).progress_summary_line
 
 
 async def test_a_frozen_driver_does_not_delay_the_response_and_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -190,7 +193,7 @@ async def test_a_secure_leader_presents_its_certificate_and_hides_other_users_jo
     secure = SecureWeb(tmp_path)
     role = Role.SUBMITTER if separate_users else Role.OPERATOR
     users = [User(name, role, account=f"spark-{name}", secret=f"{name}'s secret") for name in ("alice", "bob")]
-    secure.users.write_text("".join(f"{line(user)}\n" for user in users))
+    secure.users.write_text("".join(f"{format_user_line(user)}\n" for user in users))
     tls = server_context(secure.ca.issue("laptop", ["laptop"], client=False), secure.ca.file)
     tls.verify_mode = ssl.CERT_REQUIRED
     master = FakeMaster(replace(secure.master(), separate_users=separate_users))
@@ -199,7 +202,7 @@ async def test_a_secure_leader_presents_its_certificate_and_hides_other_users_jo
         path = f"/sparkd/v1/progress?id={driver_id}&id={ui.app_id}&wait=600"
         assert (await client.rest(path)).status == 401
         for user in users:
-            token = sign({"sub": user.name}, user_key(KEY, user), f"user:{user.name}")
+            token = sign({"sub": user.name}, derive_user_signing_key(KEY, user), f"user:{user.name}")
             jobs = (await client.rest(path, headers={"Authorization": f"Bearer {token}"})).json["jobs"]
             hidden = separate_users and user.name == "bob"
             assert [job["progress"]["summary"] for job in jobs.values()] == ([] if hidden else [SUMMARY, SUMMARY])
@@ -209,14 +212,14 @@ async def test_the_cache_shares_and_expires_fetches() -> None:
     fetch = AsyncMock(return_value=parse_stages(encode({}), complete=True))
     now_s = 0.0
     cache = progress.ProgressCache(fetch, refresh_s=10, now_s=lambda: now_s)
-    cache.request([application(), application()])
+    cache.start_fetches([application(), application()])
     for elapsed_s, expected in ((0, 1), (9, 1), (1, 2)):
         now_s += elapsed_s
-        await cache.refresh([application()], NEVER_S)
+        await cache.fetch_and_wait([application()], NEVER_S)
         assert fetch.await_count == expected
-    assert cache.get(application()).stages
+    assert cache.get_cached_progress(application()).stages
     now_s += progress.EXPIRY_S
-    assert not cache.get(application()).stages
+    assert not cache.get_cached_progress(application()).stages
 
 
 async def test_limited_requests_update_the_oldest_results() -> None:
@@ -226,7 +229,7 @@ async def test_limited_requests_update_the_oldest_results() -> None:
     for expected in (0, 1, 2, 0, 1):
         now_s += 1
         fetch.reset_mock()
-        cache.request([application(number=number) for number in range(3)], limit=1)
+        cache.start_fetches([application(number=number) for number in range(3)], limit=1)
         await until(lambda: fetch.await_count)
         assert [call.args[0].number for call in fetch.await_args_list] == [expected]
 
@@ -240,9 +243,9 @@ async def test_frozen_drivers_do_not_block_the_progress_of_another_job() -> None
         return parse_stages(encode({}), complete=True)
 
     with contextlib.closing(progress.ProgressCache(fetch, refresh_s=1, now_s=lambda: 0)) as cache:
-        cache.request(frozen)
-        await cache.refresh([healthy], DEADLINE_S)
-        assert cache.get(healthy).summary == SUMMARY
+        cache.start_fetches(frozen)
+        await cache.fetch_and_wait([healthy], DEADLINE_S)
+        assert cache.get_cached_progress(healthy).progress_summary_line == SUMMARY
 
 
 async def test_the_timeline_has_a_running_stage_that_is_older_than_many_ended_stages(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -252,18 +255,18 @@ async def test_the_timeline_has_a_running_stage_that_is_older_than_many_ended_st
 
     monkeypatch.setattr(progress, "fetch_stages", fetch)
     cache = progress.ProgressSource(FakeMaster()).timeline
-    await cache.refresh([application()], NEVER_S)
-    result = cache.get(application())
-    assert (result.summary, len(result.stages), result.truncated) == (SUMMARY, MAX_STAGES + 1, True)
+    await cache.fetch_and_wait([application()], NEVER_S)
+    result = cache.get_cached_progress(application())
+    assert (result.progress_summary_line, len(result.stages), result.truncated) == (SUMMARY, MAX_STAGES + 1, True)
 
 
 async def test_a_starting_application_and_one_without_a_ui_are_not_queried(monkeypatch: pytest.MonkeyPatch) -> None:
     fetch = AsyncMock()
     cache = progress.ProgressCache(fetch, refresh_s=1)
-    await cache.refresh([application(web_ui="")], NEVER_S)
-    assert cache.get(application(web_ui="")).summary == "0 executors, stages unknown: Spark's UI is off"
+    await cache.fetch_and_wait([application(web_ui="")], NEVER_S)
+    assert cache.get_cached_progress(application(web_ui="")).progress_summary_line == "0 executors, stages unknown: Spark's UI is off"
     monkeypatch.setattr(progress, "MIN_AGE_MS", 5000)
-    monkeypatch.setattr(progress, "wall_ms", lambda: 4999)
-    await cache.refresh([application()], NEVER_S)
+    monkeypatch.setattr(progress, "unix_time_ms", lambda: 4999)
+    await cache.fetch_and_wait([application()], NEVER_S)
     fetch.assert_not_called()
-    assert cache.get(application()).pending
+    assert cache.get_cached_progress(application()).pending

@@ -10,7 +10,7 @@ from http_fakes import WORKER, FakeMaster, master_settings
 
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.values import DriverDescription
-from sparkd.http.rest import BadRequest, Submission, describe, split_command
+from sparkd.http.rest import BadRequest, Submission, split_command, to_driver_description
 
 BODY: dict[str, Any] = {
     "action": "CreateSubmissionRequest",
@@ -28,7 +28,7 @@ def made(properties: dict[str, str] | None = None, port: int = 6066, **changes: 
     body = {**BODY, **changes}
     if properties is not None:
         body["sparkProperties"] = {**BODY["sparkProperties"], **properties}
-    return describe(Submission(body), FakeMaster(settings=master_settings(port=port)), ENVIRON)
+    return to_driver_description(Submission(body), FakeMaster(settings=master_settings(port=port)), ENVIRON)
 
 
 def test_defaults() -> None:
@@ -144,7 +144,7 @@ def test_jar_uses_the_client_minor_version_if_a_worker_has_it() -> None:
     daemon.handle(WorkerRegistered(replace(WORKER, spark_lines=("4.3", "3.4"))))
     for version, line in (("3.4.4", "3.4"), ("4.3.1-SNAPSHOT", "4.3"), ("3.5.9", ""), ("", "")):
         body = {"action": "CreateSubmissionRequest", "clientSparkVersion": version, "appResource": "a.jar", "mainClass": "X"}
-        assert describe(Submission({**body, "sparkProperties": {}}), daemon, {}).spark_line == line
+        assert to_driver_description(Submission({**body, "sparkProperties": {}}), daemon, {}).spark_line == line
 
 
 def test_the_submitters_jar_for_writes_is_not_stored() -> None:

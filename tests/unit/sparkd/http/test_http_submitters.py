@@ -19,24 +19,24 @@ from polling import NEVER_S
 from secure_web import KEY, SecureWeb, basic, bearer, user_line
 
 from sparkd import cli
-from sparkd.config.users import line, parse
+from sparkd.config.users import format_user_line, parse_users_file
 from sparkd.coordination.api import SetAside
 from sparkd.core import backoff, events
 from sparkd.core.cluster import Cluster
-from sparkd.core.ownership import Denied, Role, User, admit
+from sparkd.core.ownership import Denied, Role, User, authorize_new_work
 from sparkd.core.schedule_records import Schedule
-from sparkd.core.user_tokens import user_key
+from sparkd.core.user_tokens import derive_user_signing_key
 from sparkd.core.values import ApplicationDescription, DriverDescription, Now, Policy, Queue, ResourceProfile, StoredRecord
-from sparkd.core.visibility import visible
+from sparkd.core.visibility import cluster_view_for_client
 from sparkd.http import api
 from sparkd.http.interfaces import LogSlice
 from sparkd.http.security import submitters
-from sparkd.http.security.auth import Authenticator, Identity, Rejection, WrongSignature, read_listed, sign, verify
-from sparkd.http.server import start_worker
+from sparkd.http.security.auth import Authenticator, Identity, Rejection, WrongSignature, sign, verify_token, verify_token_against_users
+from sparkd.http.server import start_worker_server
 from sparkd.settings import RestSettings, UploadSettings
 from sparkd.uploads.claims import Claims
 from sparkd.uploads.store import GRACE_S
-from sparkd.uploads.transfer import authorization
+from sparkd.uploads.transfer import authorization_header
 from sparkd.util.tls import server_context
 
 ALICE, BOB = (User(name, Role.SUBMITTER, account=f"spark-{name}", secret=f"{name}'s secret") for name in ("alice", "bob"))
@@ -49,7 +49,7 @@ UPLOAD = {"kind": "file", "name": "data", "sha256": DIGEST, "size": len(DATA)}
 
 
 def token(user: User, **claims: object) -> str:
-    return sign({"sub": user.name, **claims}, user_key(KEY, user), f"user:{user.name}")
+    return sign({"sub": user.name, **claims}, derive_user_signing_key(KEY, user), f"user:{user.name}")
 
 
 def as_user(user: User, **claims: object) -> dict[str, str]:
@@ -109,7 +109,7 @@ class Site:
         return self.master.handle(events.RegisterApplication(1, description)).id
 
     def write_users(self, *users: User, more: str = "") -> None:
-        self.secure.users.write_text("".join(f"{line(user)}\n" for user in users) + more)
+        self.secure.users.write_text("".join(f"{format_user_line(user)}\n" for user in users) + more)
 
     def ui_context(self) -> ssl.SSLContext:
         return server_context(self.secure.host_key, self.secure.ca.file)
@@ -133,7 +133,7 @@ def cluster(tmp_path: Path) -> Callable[..., contextlib.AbstractAsyncContextMana
         async with contextlib.AsyncExitStack() as stack:
             site = Site(secure, master, await stack.enter_async_context(serving(master, secure.context())), {"worker": WORKER.id})
             site.write_users(ALICE, BOB, OLGA)
-            worker = await start_worker(LoggingWorker(secure.worker()))
+            worker = await start_worker_server(LoggingWorker(secure.worker()))
             stack.push_async_callback(worker.close)
             site.worker_url = f"https://127.0.0.1:{worker.web_port}"
             site.alice_ui, site.alice_pages = await stack.enter_async_context(spark_ui(site.ui_context(), lambda: site.ids["app"]))
@@ -295,7 +295,7 @@ async def test_new_route_is_closed(cluster, monkeypatch: pytest.MonkeyPatch) -> 
     async def new(_: web.Request) -> web.Response:
         return web.Response()
 
-    monkeypatch.setattr(api, "add_master_api", lambda app, _: app.router.add_get("/new", new))
+    monkeypatch.setattr(api, "add_master_api_routes", lambda app, _: app.router.add_get("/new", new))
     async with cluster() as site:
         assert [(await site.send(user, "rest GET /new")).status for user in (OLGA, BOB)] == [200, 403]
 
@@ -361,12 +361,12 @@ async def test_commands_of_a_submitter(cluster, tmp_path: Path, capsys: pytest.C
 async def test_explanations_keep_the_totals_but_name_no_other_work(cluster) -> None:
     async with cluster() as site:
         core, own = site.master.core, site.ids["own"]
-        assert "alice-job" in " ".join(core.explain(own))
+        assert "alice-job" in " ".join(core.explain_entity_state(own))
         for request in ("rest GET /sparkd/v1/explain/{own}", "web GET /", "web GET /driver/?driverId={own}"):
             text = (await site.send(BOB, request)).body.decode()
             assert "1 driver(s) are ahead" in text and "Work of other users" in text
-        seen = visible(core, BOB)
-        assert seen._without_others(f"It is reserved: 1 core(s) for {site.ids['app']}.") == "It is reserved."
+        seen = cluster_view_for_client(core, BOB)
+        assert seen._redact_other_users_work(f"It is reserved: 1 core(s) for {site.ids['app']}.") == "It is reserved."
         backoff.exclude_worker(core._state, core.workers[WORKER.id], "cannot read /alice-file", Now(0, 0.0))
         site.master.shown += 1
         for request in ("rest GET /sparkd/v1/explain/{own}", "rest GET /sparkd/v1/workers", "web GET /?again", "web GET /json/"):
@@ -376,7 +376,7 @@ async def test_explanations_keep_the_totals_but_name_no_other_work(cluster) -> N
 async def test_long_name_does_not_stall_an_explanation(cluster) -> None:
     async with cluster() as site:
         sentence = f"{site.ids['own']} ({'.' * 1_000_000}) has 1 core(s)."  # A quadratic search needs hours for this name.
-        assert visible(site.master.core, BOB)._without_others(sentence) == sentence
+        assert cluster_view_for_client(site.master.core, BOB)._redact_other_users_work(sentence) == sentence
 
 
 @pytest.mark.parametrize("target", ["alice_ui", "worker_url"])
@@ -419,11 +419,11 @@ async def test_application_page_cannot_read_a_log_through_a_window(cluster) -> N
 def test_index_of_drivers_by_owner_survives_a_failover() -> None:
     core, now = Cluster(Policy()), Now(0, 0.0)
     outcomes = [
-        core.handle(events.SubmitDriver(1, DriverDescription("command", argv=("a",), owner=name)), now) for name in ("bob", "", "bob")
+        core.handle_event(events.SubmitDriver(1, DriverDescription("command", argv=("a",), owner=name)), now) for name in ("bob", "", "bob")
     ]
     puts = {(put.kind, put.id): put for outcome in outcomes for put in outcome.writes}
-    recovered, _ = Cluster.recover(Policy(), [StoredRecord(*key, put.record) for key, put in puts.items()], now)
-    assert list(visible(recovered, BOB).drivers) == list(core.drivers)[::2]
+    recovered, _ = Cluster.recover_from_records(Policy(), [StoredRecord(*key, put.record) for key, put in puts.items()], now)
+    assert list(cluster_view_for_client(recovered, BOB).drivers) == list(core.drivers)[::2]
 
 
 async def test_history_server_needs_the_grant(cluster) -> None:
@@ -464,7 +464,7 @@ async def test_submitter_without_a_secret_does_not_become_the_shared_user(cluste
 
 def test_error_for_a_plain_token_after_the_shared_user_is_retired() -> None:
     with pytest.raises(Denied, match=r"spark_shared_secret_enabled.*listed user"):
-        admit({}, "shared", "")
+        authorize_new_work({}, "shared", "")
 
 
 async def test_submitter_needs_separate_users(cluster) -> None:
@@ -576,7 +576,7 @@ class TestUploads:
             assert (await self.submit(site, ALICE)).status == 200
             after = await self.submit(site, BOB)
             assert (after.status, after.body) == (409, before.body)
-            worker = {"Authorization": authorization(site.master.settings.cluster_secret, "GET", path)}
+            worker = {"Authorization": authorization_header(site.master.settings.cluster_secret, "GET", path)}
             assert (await site.client.rest(path, headers=worker)).body == DATA
             await site.send(BOB, f"rest PUT {path}", data=DATA)
             assert (await self.submit(site, BOB)).status == 200
@@ -593,17 +593,21 @@ class TestUploads:
     def test_only_files_in_use_count(self) -> None:
         now = [0.0]
         claims = Claims(UploadSettings(1 << 20, 1 << 20), lambda: now[0])
-        claims.add("bob", {"a": 1 << 20})
-        assert claims.excess("bob", {"b": 1}) and not claims.excess("bob", {"a": 1 << 20}) and claims.lacking("bob", {"a": 1})
+        claims.claim_files("bob", {"a": 1 << 20})
+        assert (
+            claims.quota_exceeded_error("bob", {"b": 1})
+            and not claims.quota_exceeded_error("bob", {"a": 1 << 20})
+            and claims.find_unclaimed_files("bob", {"a": 1})
+        )
         now[0] += GRACE_S + 1
-        assert not claims.excess("bob", {"b": 1}) and not claims.lacking("bob", {"a": 1 << 20})
+        assert not claims.quota_exceeded_error("bob", {"b": 1}) and not claims.find_unclaimed_files("bob", {"a": 1 << 20})
 
 
 class TestCredentials:
     def test_release_0_2_0_rejects_a_user_token(self) -> None:
         for user in (ALICE, OLGA):
             with pytest.raises(WrongSignature):
-                verify(token(user), KEY, 0)
+                verify_token(token(user), KEY, 0)
 
     @pytest.mark.parametrize(
         ("given", "expected"),
@@ -625,8 +629,8 @@ class TestCredentials:
         ids=lambda _: "",
     )
     def test_tokens(self, given: str, expected: Identity | None) -> None:
-        listed = parse(f"{line(ALICE)}\n{line(OLGA)}\nbob::removed")
-        found = Authenticator(RestSettings(token_key=KEY), listed=lambda: listed).identify("", {"Authorization": f"Bearer {given}"})
+        listed = parse_users_file(f"{format_user_line(ALICE)}\n{format_user_line(OLGA)}\nbob::removed")
+        found = Authenticator(RestSettings(token_key=KEY), listed=lambda: listed).identify_client("", {"Authorization": f"Bearer {given}"})
         assert (None if isinstance(found, Rejection) else found) == expected
 
     async def test_cached_credentials_follow_the_users_file(self, cluster) -> None:
@@ -656,19 +660,19 @@ class TestCredentials:
                 assert [(await site.client.web("/metrics", headers=headers)).status for headers in credentials] == expected
 
     def test_command_issues_a_user_token(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-        for name, text in (("key", base64.urlsafe_b64encode(KEY).decode()), ("users", line(ALICE))):
+        for name, text in (("key", base64.urlsafe_b64encode(KEY).decode()), ("users", format_user_line(ALICE))):
             (tmp_path / name).touch(0o600)
             (tmp_path / name).write_text(text)
         options = (f"rest.keyFile={tmp_path}/key", f"web.usersFile={tmp_path}/users", "separateUsers=true")
         monkeypatch.setenv("SPARK_MASTER_OPTS", " ".join(f"-Dspark.sparkd.{option}" for option in options))
         assert cli.run(["token", "--subject", "alice"]) == 0
-        gate = Authenticator(RestSettings(token_key=KEY), listed=lambda: parse(line(ALICE)))
-        assert gate.identify("", {"Authorization": f"Bearer {capsys.readouterr().out.strip()}"}) == Identity("alice", Role.SUBMITTER)
+        gate = Authenticator(RestSettings(token_key=KEY), listed=lambda: parse_users_file(format_user_line(ALICE)))
+        assert gate.identify_client("", {"Authorization": f"Bearer {capsys.readouterr().out.strip()}"}) == Identity("alice", Role.SUBMITTER)
         for subject, role in (("alice", "operator"), ("alice", "viewer"), ("carol", "submitter")):
             assert cli.run(["token", "--subject", subject, "--role", role]) == 2
-        (tmp_path / "users").write_text(line(User("vera", Role.VIEWER)))
+        (tmp_path / "users").write_text(format_user_line(User("vera", Role.VIEWER)))
         assert cli.run(["token", "--subject", "vera"]) == 0
         viewers = capsys.readouterr().out.strip()
-        assert read_listed(viewers, KEY, parse("vera::viewer")).identity == Identity("vera", Role.VIEWER)
+        assert verify_token_against_users(viewers, KEY, parse_users_file("vera::viewer")).identity == Identity("vera", Role.VIEWER)
         with pytest.raises(WrongSignature):  # The users file has no line for a removed viewer.
-            read_listed(viewers, KEY, parse(""))
+            verify_token_against_users(viewers, KEY, parse_users_file(""))

@@ -22,7 +22,9 @@ def harness() -> UiHarness:
 
 
 def rows(harness: UiHarness, **filters: str) -> list[JobRow]:
-    jobs = steps.finish(JobFilter(**filters).apply(harness.cluster, steps.finish(job_list(harness.cluster))))
+    jobs = steps.run_to_completion(
+        JobFilter(**filters).select_matching_jobs(harness.cluster, steps.run_to_completion(job_list(harness.cluster)))
+    )
     return [job_row(harness.cluster, job, harness.wall_ms) for job in (*jobs.running, *jobs.queued, *jobs.completed)]
 
 
@@ -115,5 +117,5 @@ def test_jobs_that_complete_between_steps_are_listed_once(harness: UiHarness, mo
     for driver in drivers:
         next(listing)
         harness.end(driver, "FINISHED", 0)
-    jobs = steps.finish(listing)
+    jobs = steps.run_to_completion(listing)
     assert [job.id for job in (*jobs.running, *jobs.completed)] == drivers[::-1]

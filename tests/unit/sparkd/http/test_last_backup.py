@@ -13,7 +13,7 @@ from http_fakes import FakeMaster
 from prometheus_client import generate_latest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
-from sparkd.config.loader import load_master
+from sparkd.config.loader import load_master_settings
 from sparkd.coordination import backup_directory
 from sparkd.http.monitoring.last_backup import FILE_NAME
 from sparkd.http.monitoring.metrics import MasterCollector
@@ -35,9 +35,9 @@ async def test_the_probe_reads_the_recorded_time_from_the_metrics(tmp_path: Path
         (tmp_path / FILE_NAME).write_text(text)
     master = FakeMaster(MasterSettings("m", recovery=RecoverySettings(state_dir=tmp_path)))
     collector = MasterCollector(master, Counter(), Mock(old_key_requests=0))
-    await collector.refresh()
+    await collector.refresh_measurements()
     await collector._last_backup._task  # On a busy machine, refresh may return before the read has ended.
-    assert health_metrics.parse(generate_latest(collector).decode())["last_backup"] == expected
+    assert health_metrics.parse_health_metrics(generate_latest(collector).decode())["last_backup"] == expected
 
 
 @pytest.mark.parametrize(("ages", "limit", "warnings"), [([], 2, 0), ([1], 2, 0), ([3], 2, 1), ([3, 1], 2, 0), ([3, 4], 2, 1), ([3], 0, 0)])
@@ -57,10 +57,10 @@ async def test_a_master_reports_its_daily_backup(
 ) -> None:
     monkeypatch.setattr(backup_directory, "STARTUP_GRACE_S", grace_s)
     if days:
-        (tmp_path / backup_directory.file_name("cluster", time.time() - days * DAY_S)).touch()
+        (tmp_path / backup_directory.backup_file_name("cluster", time.time() - days * DAY_S)).touch()
     environ = {backup_directory.ENVIRONMENT_VARIABLE: str(tmp_path), "SPARKD_SECRET": "only-for-this-test-secret"}
-    collector = MasterCollector(FakeMaster(load_master(["--host", "127.0.0.1"], environ)), Counter(), Mock(old_key_requests=0))
-    await collector.refresh()
+    collector = MasterCollector(FakeMaster(load_master_settings(["--host", "127.0.0.1"], environ)), Counter(), Mock(old_key_requests=0))
+    await collector.refresh_measurements()
     await collector._last_backup._task
     age_s = pytest.approx(days * DAY_S, abs=3600) if days else None
-    assert health_metrics.parse(generate_latest(collector).decode())["daily_backup"] == {"age_s": age_s, "overdue": overdue}
+    assert health_metrics.parse_health_metrics(generate_latest(collector).decode())["daily_backup"] == {"age_s": age_s, "overdue": overdue}

@@ -17,9 +17,9 @@ from async_polling import until
 from http_fakes import WORKER, FakeMaster, FakeWorker, master_settings, serving
 from polling import DEADLINE_S
 
-from sparkd.config.loader import load_master, load_worker
+from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.config.metrics import read_sinks
-from sparkd.config.sources import gather
+from sparkd.config.sources import read_daemon_config
 from sparkd.core.events import RegisterApplication, WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import ApplicationDescription
@@ -80,7 +80,7 @@ async def test_worker_gauges() -> None:
 
 def configured(tmp_path: Path, text: str, environ: Mapping[str, str] | None = None) -> tuple[tuple[Sink, ...], list[str]]:
     (tmp_path / "metrics.properties").write_text(text)
-    found = gather("master", [], {"SPARK_CONF_DIR": str(tmp_path), "PATH": "/usr/bin:/bin", **(environ or {})})
+    found = read_daemon_config("master", [], {"SPARK_CONF_DIR": str(tmp_path), "PATH": "/usr/bin:/bin", **(environ or {})})
     return read_sinks(found), found.notes
 
 
@@ -142,11 +142,11 @@ def test_unsupported_sink_is_skipped_with_a_note(tmp_path: Path, text: str, repo
 
 def test_unreadable_metrics_file_is_reported(tmp_path: Path) -> None:
     environ = {"SPARK_WORKER_OPTS": f"-Dspark.metrics.conf={tmp_path}/none", "PATH": "/usr/bin:/bin"}
-    found = gather("worker", ["spark://127.0.0.1:7077"], environ)
+    found = read_daemon_config("worker", ["spark://127.0.0.1:7077"], environ)
     assert read_sinks(found) == ()
     assert "none cannot be read: No such file" in found.notes[0]
-    assert load_worker(["spark://127.0.0.1:7077"], environ).metrics == ()
-    assert load_master(["-h", "127.0.0.1"], {"PATH": "/usr/bin:/bin"}).metrics == ()
+    assert load_worker_settings(["spark://127.0.0.1:7077"], environ).metrics == ()
+    assert load_master_settings(["-h", "127.0.0.1"], {"PATH": "/usr/bin:/bin"}).metrics == ()
 
 
 # --- sending
@@ -155,7 +155,7 @@ GAUGES = {"master.workers": 3, "application.my job.1.cores": 2, "application.my 
 
 
 def sent(sink: Sink) -> None:
-    asyncio.run(metrics_sinks._send(sink, GAUGES, 1_700_000_000, metrics_sinks.SerialThreadRunner()))
+    asyncio.run(metrics_sinks._push_to_sink(sink, GAUGES, 1_700_000_000, metrics_sinks.SerialThreadRunner()))
 
 
 async def test_graphite_over_tcp() -> None:
@@ -168,7 +168,7 @@ async def test_graphite_over_tcp() -> None:
     server = await asyncio.start_server(take, "127.0.0.1", 0)
     port = server.sockets[0].getsockname()[1]
     sink = Sink("master", "g", "graphite", host="127.0.0.1", port=port, prefix="spark")
-    await metrics_sinks._send(sink, GAUGES, 1_700_000_000, metrics_sinks.SerialThreadRunner())
+    await metrics_sinks._push_to_sink(sink, GAUGES, 1_700_000_000, metrics_sinks.SerialThreadRunner())
     assert await asyncio.wait_for(got.get(), DEADLINE_S) == (
         b"spark.application.my-job.1.cores 2 1700000000\nspark.master.workers 3 1700000000\n"
     )
@@ -203,7 +203,7 @@ def test_csv_and_lines(tmp_path: Path, capsys: pytest.CaptureFixture[str], caplo
 
 @pytest.mark.parametrize("name", ["\N{CJK UNIFIED IDEOGRAPH-4E00}" * 200, "a/b\0c", "\ud800"])
 def test_unusual_application_name_does_not_block_other_csv_files(tmp_path: Path, name: str) -> None:
-    metrics_sinks.write_csv(tmp_path, {f"application.{name}.1.cores": 2, "master.workers": 3}, 1)
+    metrics_sinks.append_to_csv_files(tmp_path, {f"application.{name}.1.cores": 2, "master.workers": 3}, 1)
     assert len(list(tmp_path.glob("application.*.csv"))) == 1 and (tmp_path / "master.workers.csv").exists()
 
 
@@ -232,11 +232,13 @@ def test_hung_directory_blocks_only_one_thread(tmp_path: Path, monkeypatch: pyte
         calls.append(1)
         hanging.wait(DEADLINE_S)
 
-    monkeypatch.setattr(metrics_sinks, "write_csv", hang)
+    monkeypatch.setattr(metrics_sinks, "append_to_csv_files", hang)
     monkeypatch.setattr(metrics_sinks, "SEND_S", 0.01)
 
     async def test() -> None:
-        task = asyncio.create_task(metrics_sinks.report(Sink("worker", "c", "csv", period_s=0.01, directory=tmp_path), lambda: GAUGES))
+        task = asyncio.create_task(
+            metrics_sinks.push_periodically(Sink("worker", "c", "csv", period_s=0.01, directory=tmp_path), lambda: GAUGES)
+        )
         await until(lambda: calls)
         await asyncio.sleep(0.3)
         assert len(calls) == 1

@@ -209,7 +209,7 @@ def test_long_names_have_different_rows_and_tooltips(harness: UiHarness, prefix:
     ],
 )
 def test_matching(query: str, text: str, expected: bool) -> None:
-    assert search.matches(query, text) is expected
+    assert search.contains_all_words(query, text) is expected
 
 
 def test_the_search_the_name_filter_and_the_rest_api_match_words(harness: UiHarness) -> None:

@@ -8,7 +8,7 @@ from typing import Any, Literal
 import pytest
 
 from sparkd.http.ui import rendering as ui_pages
-from sparkd.http.ui.guard import cross_site_error, host_to_verify, matches_host, may_decommission
+from sparkd.http.ui.guard import cross_site_error, host_for_rebinding_check, is_known_host, may_decommission
 
 HOST = {"Host": "spark82:8080"}
 
@@ -83,15 +83,15 @@ def test_decommission(rule: Literal["DENY", "LOCAL", "ALLOW"], remote: str | Non
     ],
 )
 def test_host_names_that_need_a_rebinding_check(host: str, name: str) -> None:
-    assert host_to_verify({"Host": host, "Origin": f"http://{host}"}) == name
-    assert host_to_verify({"Host": host}) == "", "curl"
+    assert host_for_rebinding_check({"Host": host, "Origin": f"http://{host}"}) == name
+    assert host_for_rebinding_check({"Host": host}) == "", "curl"
 
 
 def test_allowed_host_matching() -> None:
-    assert matches_host("h1.example.org", {"H1.example.org"})
-    assert matches_host("ui.example.org", {".example.org"})
-    assert not matches_host("example.org.evil.example", {".example.org", "example.org"})
-    assert not matches_host("evilexample.org", {".example.org"})
+    assert is_known_host("h1.example.org", {"H1.example.org"})
+    assert is_known_host("ui.example.org", {".example.org"})
+    assert not is_known_host("example.org.evil.example", {".example.org", "example.org"})
+    assert not is_known_host("evilexample.org", {".example.org"})
 
 
 def test_host_name_lookup_is_retried_until_it_succeeds(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -103,9 +103,9 @@ def test_host_name_lookup_is_retried_until_it_succeeds(monkeypatch: pytest.Monke
             raise answer
         return answer
 
-    ui_pages._names_of.cache_clear()
+    ui_pages._resolve_host_aliases.cache_clear()
     monkeypatch.setattr(socket, "gethostname", lambda: "box")
     monkeypatch.setattr(socket, "gethostbyaddr", resolve)
-    assert ui_pages.own_names() == {"box"}
-    assert ui_pages.own_names() == ui_pages.own_names() == {"box", "h1", "h1.example.org"}
-    ui_pages._names_of.cache_clear()
+    assert ui_pages.resolve_own_host_names() == {"box"}
+    assert ui_pages.resolve_own_host_names() == ui_pages.resolve_own_host_names() == {"box", "h1", "h1.example.org"}
+    ui_pages._resolve_host_aliases.cache_clear()

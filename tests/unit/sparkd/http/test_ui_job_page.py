@@ -16,8 +16,8 @@ from sparkd.core.schedule_records import Schedule
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.log_relay import Tail
 from sparkd.http.ui.views import process_row
-from sparkd.processes.supervise import Exit, decide
-from sparkd.util.stderr_excerpt import exception_summary, excerpt
+from sparkd.processes.supervise import Exit, decide_restart
+from sparkd.util.stderr_excerpt import build_excerpt, exception_summary
 
 #: The end of a PySpark job's stderr after an error in a task. PySpark misplaces the underlines of the frames that it rebuilds.
 STDERR = b"""Traceback (most recent call last):
@@ -67,7 +67,7 @@ def jobs(monkeypatch: pytest.MonkeyPatch) -> Jobs:
     async def tail(_, driver) -> Tail:
         return Tail("the end", exception=exception_summary(STDERR.replace(b"{id}", driver.id.encode())))
 
-    monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", tail)
+    monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", tail)
     return Jobs()
 
 
@@ -81,9 +81,9 @@ def test_the_box_starts_with_the_exception(jobs: Jobs) -> None:
 
 
 def test_the_excerpt_keeps_only_the_underline_of_a_syntax_error() -> None:
-    assert "^" not in excerpt(STDERR, False).tail
+    assert "^" not in build_excerpt(STDERR, False).tail
     syntax_error = '  File "a.py", line 1\n    print "a"\n    ^^^^^^^^^\nSyntaxError: Missing parentheses\n'
-    assert excerpt(syntax_error.encode(), False).tail == syntax_error
+    assert build_excerpt(syntax_error.encode(), False).tail == syntax_error
 
 
 def test_an_exception_follows_the_timeout_that_stopped_the_job(jobs: Jobs) -> None:
@@ -108,13 +108,13 @@ def test_a_timeout_in_the_queue_says_why_the_job_never_started(jobs: Jobs, cores
 
 def test_the_worker_shows_a_timeout_as_a_failure(jobs: Jobs) -> None:
     def state(reason: str) -> str:
-        final = decide("driver", False, reason, Exit(code=-15), 0)
+        final = decide_restart("driver", False, reason, Exit(code=-15), 0)
         return process_row(ProcessReport(ProcessRef("driver", "d", 1), final.state, 1, 512, message=final.message), {}).state
 
     driver_id = jobs.run(timeout_s=3.0)
     jobs.boot_s += 4
     reasons = [effect.why for effect in jobs.handle(events.Tick()).effects if hasattr(effect, "why")]
-    assert [state(reason) for reason in reasons] == [jobs.cluster.driver(driver_id).state] == ["FAILED"]
+    assert [state(reason) for reason in reasons] == [jobs.cluster.find_driver(driver_id).state] == ["FAILED"]
     assert state("killed on request") == "KILLED"
 
 
@@ -137,7 +137,7 @@ def test_a_job_that_cannot_run_does_not_read_as_waiting(jobs: Jobs) -> None:
 def test_a_waiting_retry_links_to_the_logs_of_the_failed_attempt(jobs: Jobs) -> None:
     driver_id = jobs.run(retries=1)
     jobs.end(driver_id, "FAILED", 1)
-    assert jobs.cluster.driver(driver_id).state.queued
+    assert jobs.cluster.find_driver(driver_id).state.is_queued
     assert set(re.findall(r"logs/\?driverId=[\w-]+&amp;attempt=(\d)", jobs.page(driver_id))) == {"1"}
 
 

@@ -19,7 +19,7 @@ from sparkd.core.effects import Outcome
 from sparkd.core.entities import ENDED_EXECUTORS, Application
 from sparkd.core.values import DriverDescription, Policy, ProcessRef, ProcessReport, Queue, Usage
 from sparkd.http.log_relay import Tail
-from sparkd.shared.secret_keys import REDACTION_KEY, redact_settings, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern, redact_settings
 
 SAMPLE = Usage(memory_mb=700, peak_memory_mb=3072, cores=0.5, peak_cores=1.5, cpu_s=65.0)
 
@@ -38,12 +38,12 @@ def heartbeat(harness: UiHarness, worker_id: str) -> Outcome:
 
 
 def exited(harness: UiHarness, worker_id: str, ref: ProcessRef) -> Outcome:
-    report = ProcessReport(ref, "KILLED", 0, 0, ended_ms=harness.wall_ms, usage=SAMPLE.ended())
-    return harness.cluster.handle(events.ProcessChanged(worker_id, report), harness.now)
+    report = ProcessReport(ref, "KILLED", 0, 0, ended_ms=harness.wall_ms, usage=SAMPLE.without_live_measurements())
+    return harness.cluster.handle_event(events.ProcessChanged(worker_id, report), harness.now)
 
 
 def status(harness: UiHarness, driver_id: str) -> str:
-    return visible(manage._details(request(harness, f"/sparkd/v1/drivers/{driver_id}").json))
+    return visible(manage._format_driver_details(request(harness, f"/sparkd/v1/drivers/{driver_id}").json))
 
 
 def test_samples_are_shown_beside_the_allocation_and_are_not_stored() -> None:
@@ -67,7 +67,7 @@ def test_samples_are_shown_beside_the_allocation_and_are_not_stored() -> None:
 def test_final_usage_is_stored_once_even_if_the_application_finished_first() -> None:
     harness, worker_id, driver_id, app_id = job()
     heartbeat(harness, worker_id)
-    harness.cluster.handle(events.UnregisterApplication(app_id), harness.now)
+    harness.cluster.handle_event(events.UnregisterApplication(app_id), harness.now)
     writes = [write for number in (0, 1, 1) for write in exited(harness, worker_id, ProcessRef("executor", app_id, number)).writes]
     assert len(writes) == 2 and codec.decode(Application, writes[-1].record).usage == Usage(0, 3072, 0, 1.5, 130)
     (write,) = exited(harness, worker_id, ProcessRef("driver", driver_id, 1)).writes
@@ -81,17 +81,17 @@ def test_cpu_time_includes_executors_that_the_history_has_dropped() -> None:
     harness, count = UiHarness(), ENDED_EXECUTORS + 10
     worker_id = harness.worker("spark84", 2 * count, 2048 * count)
     app_id = harness.application("wide", max_cores=None)
-    harness.cluster.handle(events.UnregisterApplication(app_id), harness.now)
+    harness.cluster.handle_event(events.UnregisterApplication(app_id), harness.now)
     for number in (*range(count), *range(count)):
         exited(harness, worker_id, ProcessRef("executor", app_id, number))
-    assert harness.cluster.completed_applications[app_id].usage == replace(SAMPLE.ended(), cpu_s=count * SAMPLE.cpu_s)
+    assert harness.cluster.completed_applications[app_id].usage == replace(SAMPLE.without_live_measurements(), cpu_s=count * SAMPLE.cpu_s)
 
 
 @pytest.mark.parametrize(
     ("state", "badge"), [("FINISHED", "calm FINISHED"), ("FAILED", "bad DRIVER FAILED"), ("KILLED", "off DRIVER KILLED")]
 )
 def test_only_the_application_of_a_successful_driver_has_a_check_mark(state: str, badge: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", AsyncMock(return_value=Tail("", "")))
+    monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", AsyncMock(return_value=Tail("", "")))
     harness, _, driver_id, app_id = job()
     harness.handle(events.UnregisterApplication(app_id))
     harness.end(driver_id, state, 0)
@@ -160,7 +160,7 @@ def test_settings_are_redacted_and_limited() -> None:
         "spark.ordinary": "shown",
         REDACTION_KEY: r"(a+)+$|spark\.my\.pin",
     }
-    lines = redact_settings(properties | {REDACTION_KEY: redaction_pattern(properties)})
+    lines = redact_settings(properties | {REDACTION_KEY: build_redaction_pattern(properties)})
     assert "hunter" not in "".join(lines) and "spark.ordinary=shown" in lines and len(lines) == 6
     many = redact_settings({f"spark.key{number}": "x" * 1000 for number in range(400)})
     assert len("".join(many)) < 3400 and many[-1] == "…"

@@ -23,7 +23,7 @@ from sparkd.core.states import MasterStatus
 from sparkd.core.values import ApplicationDescription, DriverDescription, ResourceProfile, WorkerInfo
 from sparkd.http import live
 from sparkd.http.interfaces import NotDurable
-from sparkd.http.json_pages import worker_state
+from sparkd.http.json_pages import worker_state_json
 from sparkd.http.log_relay import Tail
 from sparkd.http.ui import views as ui_views
 
@@ -37,7 +37,7 @@ def unreachable_workers(monkeypatch: pytest.MonkeyPatch) -> None:
     async def stderr_tail(*_: object) -> Tail:
         return Tail(problem="The worker is unreachable.")
 
-    monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", stderr_tail)
+    monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", stderr_tail)
 
 
 def get(daemon: FakeMaster | FakeWorker, path: str) -> tuple[int, str, dict[str, str]]:
@@ -185,11 +185,11 @@ def test_worker_page_shows_gpus() -> None:
     daemon = FakeWorker()
     held = {"gpu": ("1",)}
     daemon.settings = replace(daemon.settings, resources={"gpu": ("0", "1")})
-    runs = [replace(report, resources=held) for report in daemon.running()]
-    daemon.running = lambda: runs[:1]  # type: ignore[method-assign]
+    runs = [replace(report, resources=held) for report in daemon.running_processes()]
+    daemon.running_processes = lambda: runs[:1]  # type: ignore[method-assign]
     text = get(daemon, "/")[1]
     assert "1 of 2 gpu allocated" in text and "gpu: [1]" in text
-    state = worker_state(daemon)
+    state = worker_state_json(daemon)
     assert state["resources"] == {"gpu": {"name": "gpu", "addresses": ["0", "1"]}}
     assert state["resourcesused"] == {"gpu": {"name": "gpu", "addresses": ["1"]}}
 
@@ -319,8 +319,8 @@ def test_application_page_has_sparks_detail_ui_link(monkeypatch: pytest.MonkeyPa
 
 def test_state_store_error_is_shown() -> None:
     class Full(FakeMaster):
-        def coordination(self) -> dict[str, object]:
-            return {**super().coordination(), "trouble": "/recovery does not take the write: No space left on device"}
+        def coordination_status(self) -> dict[str, object]:
+            return {**super().coordination_status(), "trouble": "/recovery does not take the write: No space left on device"}
 
     for status in (MasterStatus.RECOVERING, MasterStatus.STANDBY):
         daemon = Full(UiHarness(), reported_status=status)
@@ -403,9 +403,9 @@ def test_page_rendered_before_the_lease_expired_is_not_sent() -> None:
     harness = busy_cluster()
 
     class Paused(FakeMaster):
-        def coordination(self) -> Any:
+        def coordination_status(self) -> Any:
             self.reported_status = MasterStatus.STANDBY
-            return super().coordination()
+            return super().coordination_status()
 
     _, text, _ = get(Paused(harness, led_by=SPARK83), "/")
     assert "This master is a standby" in text
@@ -417,9 +417,9 @@ async def test_page_is_cached_until_the_status_changes() -> None:
     made: list[int] = []
 
     class Counting(FakeMaster):
-        def coordination(self) -> Any:
+        def coordination_status(self) -> Any:
             made.append(1)
-            return super().coordination()
+            return super().coordination_status()
 
     daemon = Counting(harness)
     async with ui_session(daemon) as (session, served):
@@ -578,7 +578,7 @@ async def test_live_responds_immediately_if_the_version_differs(since: str) -> N
 async def test_live_streams_are_limited_and_close_on_shutdown() -> None:
     harness = UiHarness()
     app = web.Application()
-    live.add_live(app, lambda: {"version": harness.version}, harness.changed, listeners=2)
+    live.add_live_updates_route(app, lambda: {"version": harness.version}, harness.changed, listeners=2)
     runner = web.AppRunner(app, shutdown_timeout=60)
     await runner.setup()
     site = web.TCPSite(runner, "127.0.0.1", 0)

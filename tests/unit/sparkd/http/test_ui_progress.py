@@ -15,7 +15,7 @@ from ui_reading import page, row, ui_session, visible
 from sparkd.core import events
 from sparkd.core.job_progress import JobProgress
 from sparkd.core.values import ProcessRef, ProcessReport
-from sparkd.http.ui.formatting import split_options
+from sparkd.http.ui.formatting import split_around_cli_options
 from sparkd.http.ui.master_pages import FETCHES_PER_PAGE
 from sparkd.http.ui.timeline import MIN_WIDTH, build_timeline
 from sparkd.http.ui.views import JOB_ROWS
@@ -147,6 +147,6 @@ def test_the_timeline_tolerates_future_and_unknown_times() -> None:
 
 def test_options_are_separated_from_prose() -> None:
     text = "Use --conf spark.a.b=1g. Raise --executor-memory or --memory 2g, not a--b."
-    parts = split_options(text)
+    parts = split_around_cli_options(text)
     assert parts[1::2] == ["--conf spark.a.b=1g", "--executor-memory", "--memory 2g"]
     assert "".join(parts) == text

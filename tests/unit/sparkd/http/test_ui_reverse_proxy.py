@@ -12,12 +12,12 @@ from polling import DEADLINE_S
 from ui_harness import FakeMaster, FakeWorker, UiHarness, serve
 from ui_reading import ui_session
 
-from sparkd.config.loader import load_master, load_worker
+from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.core import events
 from sparkd.core.effects import Answer
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import ApplicationDescription, WorkerInfo
-from sparkd.http.proxy.reverse_proxy import ReverseProxy, rewrite_location
+from sparkd.http.proxy.reverse_proxy import ReverseProxy, rewrite_redirect_location
 from sparkd.settings import MasterSettings, RestSettings, WebSettings
 
 WORKER = "worker-20261121090000-127.0.0.1-41000"
@@ -71,14 +71,14 @@ async def test_worker_is_reached_at_its_rpc_host_or_its_registered_url(host: str
 )
 def test_target_combines_the_driver_host_with_the_web_ui_port(address: str, web_ui: str, expected: str) -> None:
     harness = UiHarness()
-    assert ReverseProxy(master(harness)).target(application(harness, address, web_ui)) == expected
+    assert ReverseProxy(master(harness)).first_upstream_origin(application(harness, address, web_ui)) == expected
 
 
 @pytest.mark.parametrize("web_ui", ["", "file:///x", "http://host:port"])
 def test_application_without_a_valid_url_has_no_target(web_ui: str) -> None:
     harness = UiHarness()
     with pytest.raises(LookupError, match="has no web UI"):
-        ReverseProxy(master(harness)).target(application(harness, "127.0.0.1:5000", web_ui))
+        ReverseProxy(master(harness)).first_upstream_origin(application(harness, "127.0.0.1:5000", web_ui))
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1:8080", "gateway.example.org"])
@@ -182,24 +182,28 @@ async def test_proxy_is_disabled_by_default_and_on_a_standby() -> None:
     ],
 )
 def test_redirects_stay_below_the_proxy(location: str, expected: str) -> None:
-    assert rewrite_location(location, "http://w:1", "/proxy/i") == expected
+    assert rewrite_redirect_location(location, "http://w:1", "/proxy/i") == expected
 
 
 @pytest.mark.parametrize("location", ["http://w:1/a", "/a", "/proxy/i/a", "http://w:1/spark/proxy/i/a", "https://front/spark/proxy/i/a"])
 def test_redirects_get_the_public_url_exactly_once(location: str) -> None:
-    assert rewrite_location(location, "http://w:1", "https://front/spark/proxy/i") == "https://front/spark/proxy/i/a"
+    assert rewrite_redirect_location(location, "http://w:1", "https://front/spark/proxy/i") == "https://front/spark/proxy/i/a"
 
 
 @pytest.mark.parametrize(("text", "expected"), [("/spark/", "/spark"), ("/", "")])
 def test_public_url_can_be_a_path(text: str, expected: str) -> None:
     environ = {"SPARK_DAEMON_JAVA_OPTS": f"-Dspark.ui.reverseProxy=true -Dspark.ui.reverseProxyUrl={text}"}
-    assert load_master(["-h", "127.0.0.1"], environ).web.proxy == expected
+    assert load_master_settings(["-h", "127.0.0.1"], environ).web.proxy == expected
 
 
 def test_settings() -> None:
     on = {"SPARK_DAEMON_JAVA_OPTS": "-Dspark.ui.reverseProxy=true"}
     front = {"SPARK_DAEMON_JAVA_OPTS": "-Dspark.ui.reverseProxy=true -Dspark.ui.reverseProxyUrl=https://front/spark/"}
-    assert [load_master(["-h", "127.0.0.1"], environ).web.proxy for environ in ({}, on, front)] == [None, "", "https://front/spark"]
-    web_settings = load_worker(["spark://127.0.0.1:7077"], front).web
+    assert [load_master_settings(["-h", "127.0.0.1"], environ).web.proxy for environ in ({}, on, front)] == [
+        None,
+        "",
+        "https://front/spark",
+    ]
+    web_settings = load_worker_settings(["spark://127.0.0.1:7077"], front).web
     assert web_settings.page_of("http://w:8081", "worker-1") == "https://front/spark/proxy/worker-1"
     assert WebSettings().page_of("http://w:8081", "worker-1") == "http://w:8081"

@@ -16,10 +16,10 @@ from secure_web import SecureWeb, basic
 
 from sparkd.core import events
 from sparkd.core.values import ApplicationDescription
-from sparkd.http.proxy.isolation import confine, stays_below
+from sparkd.http.proxy.isolation import add_isolation_headers, is_redirect_within_prefix
 from sparkd.http.security.access import required_role
 from sparkd.http.security.auth import Role
-from sparkd.http.server import start_worker
+from sparkd.http.server import start_worker_server
 from sparkd.util.tls import server_context
 
 
@@ -60,7 +60,7 @@ def register(master: FakeMaster, web_ui: str) -> str:
 async def test_worker_needs_a_certificate_for_its_host(secure: SecureWeb, host: str, status: int) -> None:
     master, secure.host_key = FakeMaster(secure.master()), secure.ca.issue("worker", [host], client=False)
     async with serving(master, secure.context()) as client:
-        worker = await start_worker(FakeWorker(secure.worker()))
+        worker = await start_worker_server(FakeWorker(secure.worker()))
         master.handle(events.WorkerRegistered(dataclasses.replace(WORKER, web_ui=f"https://127.0.0.1:{worker.web_port}")))
         reply = await client.web(f"/proxy/{WORKER.id}/json/", headers=basic("vera"))
         assert reply.status == status and (b"worker-1" if status == 200 else b"invalid certificate") in reply.body
@@ -135,11 +135,11 @@ def test_ordinary_proxied_paths_need_a_viewer(path: str) -> None:
 def test_redirects_must_stay_below_the_prefix() -> None:
     inside = ["/proxy/a/jobs/", "logPage/?next=../x:y", "?page=2"]
     outside = ["/proxy/ab/", "/proxy/a/../b/", "/proxy/a/%2e%2E/", "../b", "//host/", "https://host/", "\\json", " /json", "https:json"]
-    assert [location for location in inside + outside if stays_below(location, "/proxy/a")] == inside
+    assert [location for location in inside + outside if is_redirect_within_prefix(location, "/proxy/a")] == inside
 
 
 @pytest.mark.parametrize("name", ["Content-Security-Policy", "content-security-policy-report-only"])
 def test_a_proxied_page_cannot_make_the_browser_send_reports(name: str) -> None:
     policy = "report-uri /a; img-src 'none';\tREPORT-TO b, report-uri /c /d;report-uri /e, script-src 'self'"
-    headers = confine({name: policy, "Reporting-Endpoints": 'b="/driver/kill/"'}, "/proxy/app-1")
+    headers = add_isolation_headers({name: policy, "Reporting-Endpoints": 'b="/driver/kill/"'}, "/proxy/app-1")
     assert headers[:-2] == [(name, "; img-src 'none';,;, script-src 'self'")]

@@ -45,13 +45,13 @@ def test_drivers_show_their_queue_and_submitter() -> None:
 
 
 def test_search_matches_queues_submitters_and_crash_loops() -> None:
-    view = ui_views.cluster_view(shared_cluster().cluster)
+    view = ui_views.build_cluster_view(shared_cluster().cluster)
     for text, names in (
         ("alice", ["clicks to parquet"]),
         ("crash loop", ["clicks to parquet"]),
         ("adhoc", ["report", "notebook", "backfill"]),
     ):
-        jobs = ui_views.find(view, text).jobs
+        jobs = ui_views.search_cluster_view(view, text).jobs
         assert [job.name for job in (*jobs.running, *jobs.queued)] == names
 
 

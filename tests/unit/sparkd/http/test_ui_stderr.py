@@ -18,7 +18,7 @@ from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.values import DriverDescription
 from sparkd.http.interfaces import LogSlice
 from sparkd.http.log_relay import Tail
-from sparkd.http.server import start_worker
+from sparkd.http.server import start_worker_server
 from sparkd.http.ui import stderr_cache
 from sparkd.http.ui.stderr_cache import StderrCache, StderrView
 
@@ -44,7 +44,7 @@ async def test_page_shows_stderr_as_text(scheme: str, tmp_path: Path, monkeypatc
     secure = SecureWeb(tmp_path)
     master, worker = (FakeMaster(secure.master()), WorkerWithLog(secure.worker())) if scheme == "https" else (FakeMaster(), WorkerWithLog())
     async with serving(master, secure.context() if scheme == "https" else None) as client:
-        running = await start_worker(worker)
+        running = await start_worker_server(worker)
         reply = await client.web(failed_driver_page(master, f"{scheme}://127.0.0.1:{running.web_port}"), headers=basic("vera"))
         await running.close()
         assert "main&#34; &lt;i&gt;</pre>" in reply.body.decode()
@@ -60,7 +60,7 @@ async def test_page_gives_the_reason_if_the_worker_has_no_log(monkeypatch: pytes
             raise FileNotFoundError
 
     async with serving(master) as client:
-        running = await start_worker(WorkerWithoutLog())
+        running = await start_worker_server(WorkerWithoutLog())
         reply = await client.web(failed_driver_page(master, f"http://127.0.0.1:{running.web_port}"))
         await running.close()
         assert reply.status == 200 and b"has no stderr of driver-" in reply.body
@@ -73,7 +73,7 @@ async def test_page_is_served_while_the_worker_does_not_respond(monkeypatch: pyt
     async def never(*_: object) -> None:
         await asyncio.Event().wait()
 
-    monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", never)
+    monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", never)
     async with serving(master) as client:
         reply = await client.web(failed_driver_page(master, WORKER.web_ui))
         assert reply.status == 200 and b"Waiting for the worker" in reply.body
@@ -101,9 +101,9 @@ def test_only_failed_and_crash_looping_drivers_are_fetched() -> None:
     harness.restart(running, 1)
     fetch = Fetcher([Tail("x", "")] * 4)
     cache = StderrCache(fetch)
-    for driver in filter(None, map(harness.cluster.driver, (failed, finished, looping, running))):
-        asyncio.run(cache.update(driver))
-        assert (cache.get(driver) is not None) is (driver.id in (failed, looping))
+    for driver in filter(None, map(harness.cluster.find_driver, (failed, finished, looping, running))):
+        asyncio.run(cache.refresh_if_stale(driver))
+        assert (cache.get_cached_stderr(driver) is not None) is (driver.id in (failed, looping))
     assert fetch.requested == [failed, looping]
 
 
@@ -114,8 +114,8 @@ def test_result_is_cached_and_then_fetched_again() -> None:
     harness.end(driver.id, "FAILED", 1)
     cache = StderrCache(Fetcher([Tail("", "The worker is down."), Tail("Traceback", "")]), lambda: now_s)
     for _ in range(2):
-        asyncio.run(cache.update(driver))
-        assert cache.get(driver) == StderrView(problem="The worker is down.")
+        asyncio.run(cache.refresh_if_stale(driver))
+        assert cache.get_cached_stderr(driver) == StderrView(problem="The worker is down.")
     now_s += stderr_cache.REFRESH_S
-    asyncio.run(cache.update(driver))
-    assert cache.get(driver) == StderrView("Traceback")
+    asyncio.run(cache.refresh_if_stale(driver))
+    assert cache.get_cached_stderr(driver) == StderrView("Traceback")

@@ -29,7 +29,7 @@ def mark() -> Iterator[str]:
     """Yield a unique marker. Any process that still has it after the test is killed, and fails the test."""
     name = f"test-{os.getpid()}-{time.monotonic_ns()}"
     yield name
-    assert up_child.sweep(name) == 0
+    assert up_child.kill_cluster_processes(name) == 0
 
 
 def child(tmp_path: Path, mark: str, script: str, **more: object) -> tuple[Child, list[str]]:
@@ -60,14 +60,14 @@ def test_a_stopped_process_is_not_restarted_automatically(tmp_path: Path, mark: 
     one.kill(restart=False)
     assert not one.running
     with pytest.raises(ProcessLookupError):
-        one.signal(signal.SIGSTOP)
+        one.send_signal(signal.SIGSTOP)
     one.start()
     assert one.running
     assert one.starts == 2
     one.pause()
-    assert up_child.all_stopped(one.pid)
-    one.signal(signal.SIGCONT)
-    until(lambda: not up_child.all_stopped(one.pid))
+    assert up_child.are_all_threads_stopped(one.pid)
+    one.send_signal(signal.SIGCONT)
+    until(lambda: not up_child.are_all_threads_stopped(one.pid))
     one.pause()
     assert one.stop()  # SIGTERM must also stop a suspended process.
 
@@ -75,17 +75,17 @@ def test_a_stopped_process_is_not_restarted_automatically(tmp_path: Path, mark: 
 def test_a_process_that_ignores_sigterm_is_killed(tmp_path: Path, mark: str) -> None:
     one, _ = child(tmp_path, mark, "trap '' TERM; echo ready; while :; do sleep 0.05; done")
     one.start()
-    until(lambda: "ready" in one.tail())
+    until(lambda: "ready" in one.read_log_tail())
     assert one.stop(0.2) is False
     assert not one.running
-    until(lambda: not list(up_child.marked(mark)))
+    until(lambda: not list(up_child.find_cluster_pids(mark)))
 
 
 def test_a_misconfigured_process_is_not_started_again(tmp_path: Path, mark: str) -> None:
     one, reported = child(tmp_path, mark, "echo 'a.key = 1: no'; exit 2")
     one.start()
     until(lambda: one.refused)
-    assert (one.starts, reported, one.tail()) == (1, [], "a.key = 1: no")
+    assert (one.starts, reported, one.read_log_tail()) == (1, [], "a.key = 1: no")
 
 
 def test_a_missing_program_raises_an_error(tmp_path: Path) -> None:
@@ -100,9 +100,9 @@ def test_sweep_kills_only_marked_processes(tmp_path: Path, mark: str) -> None:
     other = subprocess.Popen(["sleep", "60"], env={up_child.MARK: mark + "x"})
     script = "cd / && setsid sh -c 'sleep 60 & sleep 60' >/dev/null 2>&1 & echo done"
     subprocess.run(["/bin/sh", "-c", script], env={"PATH": "/usr/bin:/bin", up_child.MARK: mark}, check=True, timeout=DEADLINE_S)
-    until(lambda: len(list(up_child.marked(mark))) >= 3)
-    assert up_child.sweep(mark) >= 3
-    assert not list(up_child.marked(mark))
+    until(lambda: len(list(up_child.find_cluster_pids(mark))) >= 3)
+    assert up_child.kill_cluster_processes(mark) >= 3
+    assert not list(up_child.find_cluster_pids(mark))
     assert other.poll() is None
     other.kill()
     other.wait()
@@ -111,15 +111,15 @@ def test_sweep_kills_only_marked_processes(tmp_path: Path, mark: str) -> None:
 def test_the_guard_kills_the_processes_of_a_killed_cluster(tmp_path: Path, mark: str) -> None:
     script = (
         "import os, subprocess, sys, time\nfrom sparkd.localcluster import process as up_child\n"
-        f"up_child.guard({mark!r})\nsubprocess.Popen(['sleep', '60'], env={{**os.environ, up_child.MARK: {mark!r}}})\n"
+        f"up_child.start_cleanup_guard({mark!r})\nsubprocess.Popen(['sleep', '60'], env={{**os.environ, up_child.MARK: {mark!r}}})\n"
         "print('started', flush=True)\ntime.sleep(60)\n"
     )
     with subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE) as cluster:
         assert cluster.stdout is not None
         assert cluster.stdout.readline() == b"started\n"
-        until(lambda: list(up_child.marked(mark)))
+        until(lambda: list(up_child.find_cluster_pids(mark)))
         cluster.kill()
-    until(lambda: not list(up_child.marked(mark)))
+    until(lambda: not list(up_child.find_cluster_pids(mark)))
 
 
 @pytest.mark.parametrize(
@@ -194,42 +194,42 @@ def test_zookeeper_is_found_in_order(tmp_path: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr("importlib.util.find_spec", lambda _: None)
     environ = {"HOME": str(tmp_path)}
     with pytest.raises(up_zookeeper.MissingDependency, match=r"SPARK_HOME.*pip install pyspark.*--recovery filesystem"):
-        up_zookeeper.class_path(environ, tmp_path / "scratch")
+        up_zookeeper.find_class_path(environ, tmp_path / "scratch")
     (tmp_path / "java").mkdir()
     (tmp_path / "java" / "zookeeper.jar").touch()
     (tmp_path / "java" / "slf4j-api.jar").touch()
     (tmp_path / "java" / "unrelated.jar").touch()
-    found = up_zookeeper.class_path(environ, tmp_path / "scratch")
+    found = up_zookeeper.find_class_path(environ, tmp_path / "scratch")
     assert [Path(jar).name for jar in found] == ["zookeeper.jar", "slf4j-api.jar"]
     cache = tmp_path / ".cache" / "spark-ha"
     cache.mkdir(parents=True)
     with tarfile.open(cache / "zookeeper-3.9.5-spark-4.3.0.tar", "w") as tar:
         (tmp_path / "jar").touch()
         tar.add(tmp_path / "jar", "lib/zookeeper-3.9.5.jar")
-    assert up_zookeeper.class_path(environ, tmp_path / "scratch") == [f"{tmp_path}/scratch/lib/*"]
+    assert up_zookeeper.find_class_path(environ, tmp_path / "scratch") == [f"{tmp_path}/scratch/lib/*"]
     (tmp_path / "spark" / "jars").mkdir(parents=True)
     (tmp_path / "spark" / "jars" / "zookeeper-3.6.3.jar").touch()
     spark = {**environ, "SPARK_HOME": str(tmp_path / "spark")}
-    assert up_zookeeper.class_path(spark, tmp_path / "scratch") == [f"{tmp_path}/spark/jars/*"]
+    assert up_zookeeper.find_class_path(spark, tmp_path / "scratch") == [f"{tmp_path}/spark/jars/*"]
 
 
 def test_java_is_found_or_the_error_explains_the_fix(tmp_path: Path) -> None:
     with pytest.raises(up_zookeeper.MissingDependency, match="default-jre-headless"):
-        up_zookeeper.java({"PATH": str(tmp_path)})
+        up_zookeeper.find_java({"PATH": str(tmp_path)})
     with pytest.raises(up_zookeeper.MissingDependency, match="JAVA_HOME is"):
-        up_zookeeper.java({"JAVA_HOME": str(tmp_path)})
+        up_zookeeper.find_java({"JAVA_HOME": str(tmp_path)})
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin" / "java").touch(mode=0o755)
-    assert up_zookeeper.java({"JAVA_HOME": str(tmp_path)}) == str(tmp_path / "bin" / "java")
+    assert up_zookeeper.find_java({"JAVA_HOME": str(tmp_path)}) == str(tmp_path / "bin" / "java")
 
 
 def test_an_unreachable_server_is_reported_as_down() -> None:
-    assert up_zookeeper.mode(up.free_ports(1)[0]) == "down"
+    assert up_zookeeper.query_server_mode(up.free_ports(1)[0]) == "down"
 
 
 def test_the_generated_description_and_configuration_files(tmp_path: Path) -> None:
     cluster = LocalCluster(tmp_path / "dir", masters=2, workers=1, recovery="filesystem", tokens=True)
-    cluster._prepare()
+    cluster._prepare_directory()
     cluster._create_children()
     cluster.write_description()
     described = json.loads((tmp_path / "dir" / "cluster.json").read_text())
@@ -242,20 +242,20 @@ def test_the_generated_description_and_configuration_files(tmp_path: Path) -> No
         assert path.read_text().strip() not in text
     for conf in (tmp_path / "dir").glob("*/conf/spark-defaults.conf"):
         assert conf.stat().st_mode & 0o777 == 0o600
-    from sparkd.config.loader import load_master, load_worker
+    from sparkd.config.loader import load_master_settings, load_worker_settings
 
     master, worker = cluster.children["master-1"], cluster.children["worker-1"]
-    settings = load_master(master.command[4:], {"SPARK_CONF_DIR": str(tmp_path / "dir" / "master-1" / "conf")})
+    settings = load_master_settings(master.command[4:], {"SPARK_CONF_DIR": str(tmp_path / "dir" / "master-1" / "conf")})
     assert (settings.recovery.mode, settings.recovery.directory) == ("FILESYSTEM", tmp_path / "dir" / "recovery")
     assert settings.rest.token_key
-    found = load_worker(worker.command[4:], {"SPARK_CONF_DIR": str(tmp_path / "dir" / "worker-1" / "conf")})
+    found = load_worker_settings(worker.command[4:], {"SPARK_CONF_DIR": str(tmp_path / "dir" / "worker-1" / "conf")})
     assert found.cluster_secret == settings.cluster_secret
     assert len(found.masters) == 2
 
 
 def test_the_pid_is_null_while_a_process_restarts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = LocalCluster(tmp_path, masters=1, workers=0, recovery="filesystem")
-    cluster._prepare()
+    cluster._prepare_directory()
     cluster._create_children()
     reported: list[int | None] = []
     monkeypatch.setattr(cluster, "write_description", lambda: reported.append(cluster.describe()["masters"][0]["pid"]))
@@ -274,7 +274,7 @@ def test_the_pid_is_null_while_a_process_restarts(tmp_path: Path, monkeypatch: p
 
 def test_a_directory_in_use_is_not_modified(tmp_path: Path) -> None:
     first = LocalCluster(tmp_path, masters=1, workers=0, recovery="filesystem")
-    first._prepare()
+    first._prepare_directory()
     first.write_description()
     before = {path: path.read_bytes() for path in tmp_path.rglob("*") if path.is_file()}
     second = LocalCluster(tmp_path, masters=1, workers=0, recovery="filesystem")
@@ -282,7 +282,7 @@ def test_a_directory_in_use_is_not_modified(tmp_path: Path) -> None:
         pass
     assert {path: path.read_bytes() for path in tmp_path.rglob("*") if path.is_file()} == before
     first.end_now()
-    second._prepare()
+    second._prepare_directory()
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,7 @@ class Core:
         self.workers: dict[str, Any] = {}
         self.paused: list[float] = []
 
-    def handle(self, event: Event, now: Now) -> Outcome:
+    def handle_event(self, event: Event, now: Now) -> Outcome:
         if isinstance(event, Paused):
             self.paused.append(event.for_s)
             return Outcome()
@@ -105,10 +105,10 @@ class PipelineHarness:
     def post(self, *outcomes: Outcome | Exception) -> None:
         for outcome in outcomes:
             self.core.outcomes.append(outcome)
-            self.line.post(WorkerHeartbeat("w"))
+            self.line.post_event(WorkerHeartbeat("w"))
 
     def ask(self) -> asyncio.Task[Answer]:
-        return asyncio.create_task(self.line.ask(KillAllDrivers))
+        return asyncio.create_task(self.line.apply_request(KillAllDrivers))
 
 
 @asynccontextmanager
@@ -118,7 +118,7 @@ async def running_pipeline() -> AsyncIterator[PipelineHarness]:
         yield harness
         harness.line.close()
         harness.store.gate.set()
-        await harness.line.ended()
+        await harness.line.wait_until_stopped()
 
 
 async def settle() -> None:

@@ -17,11 +17,11 @@ from secure_web import KEY, PASSWORDS, SecureWeb, basic, bearer, user_line
 from sparkd import audit, cli
 from sparkd.client.rest import Client, Token, addresses
 from sparkd.commands.daemons import _Formatter
-from sparkd.config.users import line as users_file_line
+from sparkd.config.users import format_user_line as users_file_line
 from sparkd.core import retired_keys
 from sparkd.core.ownership import Role, User
 from sparkd.core.revocations import fingerprint
-from sparkd.core.user_tokens import user_key
+from sparkd.core.user_tokens import derive_user_signing_key
 from sparkd.core.values import Policy, Queue
 from sparkd.http import rest as spark_rest
 from sparkd.http.security import sessions, users
@@ -118,7 +118,7 @@ def test_only_rejections_are_suppressed_and_they_are_counted(caplog):
         audit.record("kill", "a", "rejected")
         audit.record("kill", "b", "accepted")
     audit.record("login", "c", "rejected")
-    audit.flush()
+    audit.flush_suppressed_counts()
     lines = audited(caplog)
     assert [sum(line["target"] == target for line in lines) for target in "abc"] == [LINE_LIMIT, 100, 1]
     assert (lines[-1]["action"], lines[-1]["result"], lines[-1]["lines"]) == ("kill", "suppressed", str(100 - LINE_LIMIT))
@@ -146,7 +146,7 @@ async def test_revoked_token_is_rejected_by_every_master_and_others_stay_valid(h
     new = await site.master(harness, "new host")
     await alive(new)
     assert [await site.status(new, token, "/sparkd/v1/drivers") for token in (leaked, same_subject)] == [403, 200]
-    assert not new.set_aside()
+    assert not new.quarantined_records()
 
 
 async def test_revocation_outlives_its_state_store(site):
@@ -229,7 +229,7 @@ async def test_a_dry_run_has_the_access_rules_of_a_submission(harness, site, rou
         description = {**SLEEP["description"], "properties": {"spark.executorEnv.SPARKD_QUEUE": queue}}
         return (await site.send(leader, f"/sparkd/v1/{route}", headers, "POST", json={"description": description})).status
 
-    as_alice = {"Authorization": "Bearer " + sign({"sub": "alice"}, user_key(KEY, alice), "user:alice")}
+    as_alice = {"Authorization": "Bearer " + sign({"sub": "alice"}, derive_user_signing_key(KEY, alice), "user:alice")}
     assert [await status(client, "etl") for client in ({}, basic("vera"), as_alice)] == [401, 403, 200]
     assert await status(as_alice, "urgent") == 409
 
@@ -320,7 +320,7 @@ async def test_another_site_cannot_use_any_cookie(harness, site):
 
 
 async def test_wrong_passwords_lock_out_neither_sessions_nor_other_users(harness, site, monkeypatch):
-    monkeypatch.setattr(users._Guesses, "wait_s", lambda self, key: 9 * (self._recent.get(key, (0,))[0] >= users.FREE_GUESSES))
+    monkeypatch.setattr(users._Guesses, "remaining_lockout_s", lambda self, key: 9 * (self._recent.get(key, (0,))[0] >= users.FREE_GUESSES))
     leader, _ = await site.pair(harness)
     cookie = await site.session(leader, "otto")
     found = [await site.send(leader, "/json/", basic("otto", f"guess {number}")) for number in range(7)]
@@ -372,7 +372,7 @@ async def test_a_master_that_missed_a_rotation_rejects_the_old_key_after_the_ove
     await current.barrier()
     history.unlink()
     stale = await site.master(harness, "b")
-    await until(stale.missed_rotation)
+    await until(stale.has_missed_key_rotation)
     client = Client(addresses(stale.address().rest), Token(key=new_key), tls=site.secure.context())
     assert await asyncio.to_thread(client.call, "GET", "/revocations") == {"revocations": []}, "the stale standby must name the leader"
     assert await site.status(current, bearer(sub="ada"), "/sparkd/v1/drivers") == 403

@@ -42,7 +42,7 @@ async def test_a_driver_from_submission_to_completion(caplog: pytest.LogCaptureF
         worker = await harness.worker(leader)
         accepted = await worker.register()
         assert accepted.epoch == leader.epoch()
-        version = leader.version()
+        version = leader.state_version()
         answer = await leader.submit(DriverDescription("command", "n", argv=("true",), environment={"PASSWORD": "hunter2"}))
         assert answer.ok
         launch = await worker.next(msg.LaunchDriver)
@@ -50,8 +50,8 @@ async def test_a_driver_from_submission_to_completion(caplog: pytest.LogCaptureF
         assert (await worker.send_report(launch.ref, "RUNNING")).seq == 1
         assert (await worker.send_report(launch.ref, "FINISHED", exit_code=0)).seq == 2
         assert states(leader) == {answer.id: "FINISHED"}
-        assert leader.version() > version
-        figures = leader.figures()
+        assert leader.state_version() > version
+        figures = leader.metric_values()
         assert figures["elections_total"] == 1 and figures["commits_total"] >= 3
         cluster = leader.cluster()
         assert cluster is not None and [each.state for each in cluster.workers.values()] == ["ALIVE"]
@@ -65,7 +65,13 @@ async def test_a_standby_rejects_requests_and_names_the_leader(harness: MasterHa
     standby = await harness.master()
     await until(lambda: standby.leader() == leader.address(), "the leader's address")
     assert standby.status() is STANDBY and standby.cluster() is None
-    for call in (standby.submit(TRUE), standby.kill_driver("d"), standby.kill_all(), standby.clear(), standby.decommission(["h"])):
+    for call in (
+        standby.submit(TRUE),
+        standby.kill_driver("d"),
+        standby.kill_all(),
+        standby.clear_completed(),
+        standby.decommission(["h"]),
+    ):
         with pytest.raises(NotAlive) as refusal:
             await call
         assert refusal.value.leader == leader.address() and str(refusal.value) == "Current state is not alive: STANDBY"
@@ -184,7 +190,7 @@ async def test_a_request_that_times_out_during_a_suspension_has_no_effect(harnes
     await worker.register()  # After the reload, all workers must register again.
     await alive(leader)
     assert states(leader) == {}
-    assert leader.figures()["reloads_total"] == 1 and leader.figures()["elections_total"] == 1
+    assert leader.metric_values()["reloads_total"] == 1 and leader.metric_values()["elections_total"] == 1
 
 
 async def test_leadership_lost_during_a_commit_is_never_acknowledged(harness: MasterHarness) -> None:
@@ -254,7 +260,7 @@ async def test_a_full_disk_rejects_the_request_and_the_master_recovers(harness: 
     harness.ensemble.refuse = ""
     await worker.register()
     await alive(leader)
-    assert states(leader) == {} and leader.figures()["elections_total"] == 1
+    assert states(leader) == {} and leader.metric_values()["elections_total"] == 1
     assert (await leader.submit(TRUE)).ok
     await worker.next(msg.LaunchDriver)
 
@@ -263,7 +269,7 @@ async def test_a_submission_too_large_for_a_record_is_rejected_early(harness: Ma
     leader = await harness.leading()
     answer = await leader.submit(DriverDescription("command", argv=("x" * 600_000,)))
     assert not answer.ok and "the limit is" in answer.message
-    assert states(leader) == {} and leader.figures()["reloads_total"] == 0
+    assert states(leader) == {} and leader.metric_values()["reloads_total"] == 0
 
 
 async def test_a_worker_of_another_cluster_or_a_newer_epoch_is_rejected(harness: MasterHarness) -> None:
@@ -301,7 +307,7 @@ async def test_a_reconnecting_worker_replaces_its_old_connection(harness: Master
     await old.register()
     new = await harness.worker(leader)
     await new.register()
-    await until(lambda: old.links[0]._reader.at_eof() or leader.figures()["connections"] == 1, "the old one closed")
+    await until(lambda: old.links[0]._reader.at_eof() or leader.metric_values()["connections"] == 1, "the old one closed")
     core = leader.cluster()
     assert core is not None and core.workers["w1"].state is WorkerState.ALIVE, "the old one's end is not the worker's"
     await leader.submit(TRUE)
@@ -319,7 +325,7 @@ async def test_a_late_registration_on_an_earlier_connection_ends_no_driver(harne
     driver = await leader.submit(TRUE)
     await new.send_report((await new.next(msg.LaunchDriver)).ref, "RUNNING")
     old.links[0].send(msg.Register(old.info))
-    await until(lambda: leader.figures()["connections"] == 1, "one connection closed")
+    await until(lambda: leader.metric_values()["connections"] == 1, "one connection closed")
     await leader.submit(TRUE)
     await new.next(msg.LaunchDriver)
     assert states(leader)[driver.id] == "RUNNING"
@@ -365,13 +371,13 @@ async def test_kill_goes_to_the_worker(harness: MasterHarness) -> None:
 async def test_changed_returns_on_a_change_or_a_timeout(harness: MasterHarness) -> None:
     leader = await harness.leading()
     await asyncio.sleep(0.02)
-    version = leader.version()
-    assert await leader.changed(version, 0.02) == version
-    waiting = asyncio.create_task(leader.changed(version, 10))
+    version = leader.state_version()
+    assert await leader.wait_for_change(version, 0.02) == version
+    waiting = asyncio.create_task(leader.wait_for_change(version, 10))
     await asyncio.sleep(0)
     await leader.submit(TRUE)
     assert await waiting > version
-    assert await leader.changed(version, 10) > version
+    assert await leader.wait_for_change(version, 10) > version
 
 
 async def test_quarantined_records_are_reported(caplog: pytest.LogCaptureFixture) -> None:
@@ -385,7 +391,7 @@ async def test_quarantined_records_are_reported(caplog: pytest.LogCaptureFixture
         harness.ensemble.records["driver", "driver-odd"] = odd
         for _ in range(2):
             second = await harness.leading()
-            assert {item.id for item in second.set_aside()} == {damaged.id, "driver-odd"} and list(states(second)) == [kept.id]
+            assert {item.id for item in second.quarantined_records()} == {damaged.id, "driver-odd"} and list(states(second)) == [kept.id]
             await second.stop()
         assert harness.ensemble.records["driver", "driver-odd"] == odd
     assert caplog.text.count("event=set_aside") == 4
@@ -447,9 +453,9 @@ async def test_a_failed_load_is_retried(harness: MasterHarness, error: Exception
     expected = NotAlive if isinstance(error, Interrupted) else NotDurable
     with pytest.raises(expected, match=r"RECOVERING|access denied|cannot be loaded"):
         await leader.submit(TRUE)
-    assert ("trouble" in leader.coordination()) is not isinstance(error, Interrupted)
+    assert ("trouble" in leader.coordination_status()) is not isinstance(error, Interrupted)
     await alive(leader)
-    assert "trouble" not in leader.coordination()
+    assert "trouble" not in leader.coordination_status()
     assert (await leader.submit(TRUE)).ok
 
 
@@ -477,18 +483,18 @@ async def test_a_worker_that_got_standby_during_a_short_lease_loss_is_invited_ag
 
 async def test_a_suspension_stays_recent_for_30_minutes_even_on_a_standby(harness: MasterHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     master = await harness.leading()
-    monkeypatch.setattr(master_module, "boot_s", lambda: 0.0)
+    monkeypatch.setattr(master_module, "seconds_since_boot", lambda: 0.0)
     master.on_suspended("slow")
     master.on_deposed("expired")
-    monkeypatch.setattr(master_module, "boot_s", lambda: 1799.0)
-    assert master.figures()["suspensions_recent"] == 1
-    monkeypatch.setattr(master_module, "boot_s", lambda: 1801.0)
-    assert (master.figures()["suspensions_recent"], master.figures()["suspensions_total"]) == (0, 1)
+    monkeypatch.setattr(master_module, "seconds_since_boot", lambda: 1799.0)
+    assert master.metric_values()["suspensions_recent"] == 1
+    monkeypatch.setattr(master_module, "seconds_since_boot", lambda: 1801.0)
+    assert (master.metric_values()["suspensions_recent"], master.metric_values()["suspensions_total"]) == (0, 1)
 
 
 @pytest.mark.parametrize(("duration_s", "recent"), [(30, 5), (31, 6)])
 def test_a_burst_of_suspensions_counts_by_its_duration(duration_s: int, recent: int) -> None:
     suspensions = Suspensions()
     for now_s in range(duration_s):
-        suspensions.record(now_s)
-    assert suspensions.metrics(duration_s) == {"suspensions_total": duration_s, "suspensions_recent": recent}
+        suspensions.record_suspension(now_s)
+    assert suspensions.suspension_metrics(duration_s) == {"suspensions_total": duration_s, "suspensions_recent": recent}

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from master_harness import MasterHarness, engine_of
 
-from sparkd.config.precedence import inherit
+from sparkd.config.precedence import inherit_cluster_defaults
 from sparkd.coordination.api import MasterAddress
 from sparkd.core import computed_executors, features, memory_limits, sizes
 from sparkd.core.events import WorkerRegistered
@@ -26,7 +26,11 @@ def computed_defaults(cores=1, heap_mb=1747):
     worker_mb = heap_mb + 685 + cores * memory_limits.PYTHON_MB
     record = sizes.ComputedSizes(executor, driver, 6, cores, worker_mb, worker_mb, only_worker=False, has_limits=True)
     unset = sizes.ProcessSize(0, 0, 0)
-    return {sizes.PROPERTY: str(record), **executor.changes(unset, "executor"), **driver.changes(unset, "driver")}
+    return {
+        sizes.PROPERTY: str(record),
+        **executor.changed_spark_properties(unset, "executor"),
+        **driver.changed_spark_properties(unset, "driver"),
+    }
 
 
 @pytest.mark.parametrize(
@@ -37,14 +41,18 @@ def computed_defaults(cores=1, heap_mb=1747):
         (replace(WORKER, features=(), drained=True), "", ""),
         (replace(WORKER, spark_lines=("4.3", "4.1")), "", "no build for Spark 4.3. Pass --spark-version 4.1"),
         (replace(WORKER, spark_lines=("4.3",)), "", "Add a release of Spark 4.1 to spark_extra_versions"),
-        (replace(WORKER, features=features.of_worker(without=features.NATIVE)), "", "The worker on host-1 does not support --native"),
+        (
+            replace(WORKER, features=features.announced_worker_features(without=features.NATIVE)),
+            "",
+            "The worker on host-1 does not support --native",
+        ),
         (replace(WORKER, standby_features={"old:7077": OLD_MASTER_FEATURES}), "", "old:7077 runs an older sparkd"),
     ],
 )
 async def test_a_native_job_needs_suitable_workers(worker, version, error):
     async with MasterHarness().in_use() as harness:
         master = await harness.leading()
-        master.post(WorkerRegistered(worker))
+        master.post_event(WorkerRegistered(worker))
         answer = await master.submit(replace(JOB, spark_line=version))
         assert answer.ok == (not error)
         assert error in answer.message
@@ -63,11 +71,11 @@ async def test_a_completed_driver_is_still_native():
         master = await harness.leading()
         driver_id = (await master.submit(JOB)).id
         await master.kill_driver(driver_id)
-        assert master.cluster().completed_drivers[driver_id].description.is_native
+        assert master.cluster().completed_drivers[driver_id].description.uses_native_engine
 
 
 def test_a_queued_native_job_waits_for_a_worker_with_the_feature():
-    assert features.required_of_worker(JOB) == features.NATIVE
+    assert features.required_worker_feature(JOB) == features.NATIVE
 
 
 def test_a_command_cannot_be_native():
@@ -79,8 +87,11 @@ def test_a_command_cannot_be_native():
 @pytest.mark.parametrize("settings", [{}, {"spark.cores.max": "2"}, {"spark.executor.cores": "1"}])
 def test_a_native_executor_has_the_limit_of_an_ordinary_executor(cores, heap_mb, settings):
     defaults = computed_defaults(cores, heap_mb)
-    ordinary, native = (computed_executors.of(inherit(job, defaults).values, None, True) for job in (settings, settings | NATIVE))
-    assert computed_executors.size_of(native) == computed_executors.size_of(ordinary)
+    ordinary, native = (
+        computed_executors.executor_from_properties(inherit_cluster_defaults(job, defaults).values, None, True)
+        for job in (settings, settings | NATIVE)
+    )
+    assert computed_executors.scheduled_executor_size(native) == computed_executors.scheduled_executor_size(ordinary)
     assert native.heap_mb >= sizes.MIN_HEAP_MB
     assert native.off_heap_mb >= sizes.MIN_OFF_HEAP_MB
     assert native.has_computed_heap
@@ -97,13 +108,18 @@ def test_a_native_executor_has_the_limit_of_an_ordinary_executor(cores, heap_mb,
     ],
 )
 def test_only_a_computed_heap_is_divided(settings, expected):
-    properties = inherit(settings | NATIVE, computed_defaults()).values
+    properties = inherit_cluster_defaults(settings | NATIVE, computed_defaults()).values
     assert tuple(properties[key] for key in ("spark.driver.memory", "spark.executor.memory", sizes.OFF_HEAP_SIZE)) == expected
     assert properties[sizes.OFF_HEAP_ENABLED] == "true"
 
 
 def test_a_chosen_off_heap_size_is_kept_and_the_executor_still_fits():
     defaults = computed_defaults()
-    executor = computed_executors.of(inherit({sizes.OFF_HEAP_SIZE: "300m"} | NATIVE, defaults).values, None, True)
+    executor = computed_executors.executor_from_properties(
+        inherit_cluster_defaults({sizes.OFF_HEAP_SIZE: "300m"} | NATIVE, defaults).values, None, True
+    )
     assert executor.off_heap_mb == 300
-    assert computed_executors.size_of(executor).memory_mb <= sizes.ComputedSizes.parse(defaults[sizes.PROPERTY]).worker_mb
+    assert (
+        computed_executors.scheduled_executor_size(executor).memory_mb
+        <= sizes.ComputedSizes.parse_sizes_property(defaults[sizes.PROPERTY]).worker_mb
+    )

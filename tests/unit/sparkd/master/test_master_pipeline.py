@@ -16,7 +16,7 @@ from sparkd.core.transitions import UnexpectedEvent
 from sparkd.http.interfaces import NotAlive, NotDurable
 from sparkd.master import pipeline as module
 from sparkd.master.pipeline import Broken, MasterCounters
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 
 async def test_effects_are_sent_only_after_their_writes_are_stored() -> None:
@@ -27,7 +27,7 @@ async def test_effects_are_sent_only_after_their_writes_are_stored() -> None:
         harness.post(Outcome((), (ack(2),)))  # This has no writes, but must wait for the earlier write.
         await settle()
         assert (harness.out, harness.stored, asked.done()) == ([], [], False)
-        assert len(harness.line) + harness.store.under_way >= 1 and harness.line.age_s() >= 0
+        assert len(harness.line) + harness.store.under_way >= 1 and harness.line.oldest_queued_event_age_s() >= 0
         harness.store.gate.set()
         assert (await asked).ok
         await settle()
@@ -105,7 +105,7 @@ async def test_a_store_error_acknowledges_nothing_and_closes_the_pipeline(error:
         await settle()
         assert harness.out == [] and harness.store.batches == []
         with pytest.raises(NotAlive):
-            await harness.line.ask(KillAllDrivers)
+            await harness.line.apply_request(KillAllDrivers)
     assert harness.figures.failed_commits == 1
 
 
@@ -136,7 +136,7 @@ async def test_no_effect_is_sent_after_closing_during_a_commit() -> None:
         with pytest.raises(NotAlive):
             await asked
         harness.store.gate.set()
-        await harness.line.ended()
+        await harness.line.wait_until_stopped()
         assert harness.out == [] and harness.broken == [] and len(harness.store.batches) == 1
 
 
@@ -165,7 +165,7 @@ async def test_a_long_suspension_fails_pending_requests_and_reloads(monkeypatch:
         with pytest.raises(NotAlive):
             await asked
         with pytest.raises(NotAlive):
-            await harness.line.ask(KillAllDrivers)
+            await harness.line.apply_request(KillAllDrivers)
         assert harness.broken == []
         harness.line.resume()
         assert isinstance(harness.broken[0], Broken)
@@ -185,16 +185,16 @@ async def test_a_suspension_without_pending_requests_needs_no_reload(monkeypatch
 
 async def test_no_timeout_expires_during_a_suspension_and_the_core_gets_its_duration() -> None:
     """Workers and drivers cannot respond to a new leader while it is suspended."""
-    began = boot_s()
+    began = seconds_since_boot()
     async with running_pipeline() as harness:
         harness.line.suspend()
-        harness.core.deadline = boot_s()
-        harness.line._arm()
+        harness.core.deadline = seconds_since_boot()
+        harness.line._arm_tick_timer()
         await asyncio.sleep(0.15)
         harness.line.suspend()
         assert harness.core.events == [] and harness.core.paused == []
         harness.line.resume()
-        assert len(harness.core.paused) == 1 and 0.15 <= harness.core.paused[0] <= boot_s() - began
+        assert len(harness.core.paused) == 1 and 0.15 <= harness.core.paused[0] <= seconds_since_boot() - began
         harness.line.resume()
         assert len(harness.core.paused) == 1
         await until(lambda: Tick() in harness.core.events)
@@ -239,7 +239,7 @@ async def test_one_worker_that_keeps_causing_errors_is_ignored() -> None:
         async with running_pipeline() as harness:
             harness.line._figures = figures
             harness.core.outcomes.append(KeyError("a defect"))
-            harness.line.post(WorkerHeartbeat(worker_id))
+            harness.line.post_event(WorkerHeartbeat(worker_id))
         return bool(harness.broken)
 
     assert [await reloads("w1") for _ in range(3)] == [True, True, False]
@@ -252,7 +252,7 @@ async def test_a_request_that_was_stored_in_part_is_not_reported_as_not_stored(m
         harness.core.outcomes.append(Outcome((write("a"), write("b")), (Answer(1, True, ""),)))
         harness.store.before = lambda: harness.store.batches and harness.store.errors.append(StoreUnavailable("disk full"))
         with pytest.raises(NotDurable, match="may have been stored") as raised:
-            await harness.line.ask(lambda token: WorkerHeartbeat("w"))
+            await harness.line.apply_request(lambda token: WorkerHeartbeat("w"))
         assert raised.value.uncertain
 
 
@@ -268,24 +268,24 @@ async def test_a_request_that_causes_an_error_in_the_core_fails() -> None:
     async with running_pipeline() as harness:
         harness.core.outcomes.append(KeyError("a defect"))
         with pytest.raises(NotDurable, match="internal error"):
-            await harness.line.ask(lambda token: WorkerHeartbeat("w"))
+            await harness.line.apply_request(lambda token: WorkerHeartbeat("w"))
 
 
 async def test_ticks_come_when_they_are_due() -> None:
     async with running_pipeline() as harness:
-        begun = boot_s()
+        begun = seconds_since_boot()
         harness.core.deadline = begun + 0.05
-        harness.line.begin(Outcome())
+        harness.line.queue_recovery_outcome(Outcome())
         await until(lambda: harness.core.events)
-        assert isinstance(harness.core.events[0], Tick) and boot_s() >= begun + 0.05
+        assert isinstance(harness.core.events[0], Tick) and seconds_since_boot() >= begun + 0.05
         harness.core.deadline = None
 
 
 async def test_a_sooner_deadline_replaces_a_later_one() -> None:
     async with running_pipeline() as harness:
-        harness.core.deadline = boot_s() + 3600
-        harness.line.begin(Outcome())
-        harness.core.deadline = boot_s() + 0.02
+        harness.core.deadline = seconds_since_boot() + 3600
+        harness.line.queue_recovery_outcome(Outcome())
+        harness.core.deadline = seconds_since_boot() + 0.02
         harness.post(Outcome())
         await until(lambda: len(harness.core.events) == 2)
         harness.core.deadline = None
@@ -293,19 +293,19 @@ async def test_a_sooner_deadline_replaces_a_later_one() -> None:
 
 async def test_a_deadline_that_no_tick_moves_does_not_keep_the_loop_busy() -> None:
     async with running_pipeline() as harness:
-        harness.core.deadline = boot_s() - 1
-        harness.line.begin(Outcome())
-        began_s = boot_s()
+        harness.core.deadline = seconds_since_boot() - 1
+        harness.line.queue_recovery_outcome(Outcome())
+        began_s = seconds_since_boot()
         await until(lambda: len(harness.core.events) > 10)
-        assert boot_s() - began_s > 0.2  # Load can only lengthen this time.
+        assert seconds_since_boot() - began_s > 0.2  # Load can only lengthen this time.
 
 
 async def test_ticks_with_an_outcome_follow_each_other_immediately(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "IDLE_TICK_S", 60.0)  # A single idle delay would time the test out.
     async with running_pipeline() as harness:
-        harness.core.deadline = boot_s() - 1
+        harness.core.deadline = seconds_since_boot() - 1
         harness.core.outcomes = [Outcome((), (ack(number),)) for number in range(100)]
-        harness.line.begin(Outcome())
+        harness.line.queue_recovery_outcome(Outcome())
         await until(lambda: len(harness.out) == 100)
         harness.core.deadline = None
 
@@ -314,7 +314,7 @@ async def test_a_barrier_waits_for_all_earlier_events() -> None:
     async with running_pipeline() as harness:
         harness.store.gate.clear()
         harness.post(Outcome((write("a"),), (ack(1),)))
-        waiting = asyncio.create_task(harness.line.barrier())
+        waiting = asyncio.create_task(harness.line.wait_for_earlier_events())
         await settle()
         assert not waiting.done()
         harness.store.gate.set()
@@ -330,7 +330,7 @@ async def test_the_queue_is_bounded_while_the_store_is_stalled(monkeypatch: pyte
         await settle()
         harness.post(*(Outcome((write(f"d{number}"),)) for number in range(10)))
         with pytest.raises(NotDurable, match="try again"):
-            await harness.line.ask(KillAllDrivers)
+            await harness.line.apply_request(KillAllDrivers)
         harness.post(*(Outcome((write(f"e{number}"),)) for number in range(11)))
         assert isinstance(harness.broken[0], Broken)
-        await asyncio.wait_for(harness.line.room(), DEADLINE_S)
+        await asyncio.wait_for(harness.line.wait_for_queue_capacity(), DEADLINE_S)

@@ -16,7 +16,7 @@ from sparkd.core.effects import Outcome
 from sparkd.core.events import Tick
 from sparkd.http.interfaces import NotAlive, NotDurable
 from sparkd.master import pipeline as module
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 
 @pytest.mark.parametrize("how", ["closed", "not leader", "suspended"])
@@ -74,8 +74,8 @@ async def test_an_answered_request_leaks_no_state() -> None:
 async def test_a_stopped_process_reports_the_pause_before_the_next_tick(lease_expires: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "PULSE_S", 0.05)
     async with running_pipeline() as harness:
-        harness.core.deadline = boot_s() + 0.19
-        harness.line._arm()
+        harness.core.deadline = seconds_since_boot() + 0.19
+        harness.line._arm_tick_timer()
         time.sleep(0.2)
         if lease_expires:
             harness.line.suspend()
@@ -88,11 +88,11 @@ async def test_a_stopped_process_reports_the_pause_before_the_next_tick(lease_ex
 
 @pytest.mark.parametrize(("gap_s", "extensions_s"), [(0.26, []), (0.45, [0.2]), (0.6, [0.6])])
 async def test_a_late_timer_extends_the_timeouts(gap_s: float, extensions_s: list[float], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "boot_s", lambda: 100.0)
+    monkeypatch.setattr(module, "seconds_since_boot", lambda: 100.0)
     async with running_pipeline() as harness:
         harness.core.deadline = 100.0
-        harness.line._arm()
-        monkeypatch.setattr(module, "boot_s", lambda: 100.0 + gap_s)
+        harness.line._arm_tick_timer()
+        monkeypatch.setattr(module, "seconds_since_boot", lambda: 100.0 + gap_s)
         await until(lambda: Tick() in harness.core.events)
         assert harness.core.paused == pytest.approx(extensions_s)
 
@@ -100,8 +100,8 @@ async def test_a_late_timer_extends_the_timeouts(gap_s: float, extensions_s: lis
 async def test_no_timeout_expires_while_the_lease_has_expired() -> None:
     async with running_pipeline() as harness:
         harness.store.lease = 0.0
-        harness.core.deadline = boot_s()
-        harness.line._arm()
+        harness.core.deadline = seconds_since_boot()
+        harness.line._arm_tick_timer()
         await asyncio.sleep(0.1)
         assert harness.core.events == []
         harness.store.lease = 1.0
@@ -114,7 +114,7 @@ def test_the_proxy_retries_only_requests_that_certainly_had_no_effect() -> None:
     def passed(status: int, **body: object) -> UpstreamResponse:
         return UpstreamResponse(status, {}, json.dumps(body).encode())
 
-    assert passed(503, error="not alive", leader=None, uncertain=False).not_leader
-    assert not passed(503, error="not alive", leader=None, uncertain=True).not_leader
-    assert passed(200, success=False, message="Current state is not alive: STANDBY.").not_leader
-    assert not passed(500, action="ErrorResponse", message="may have it, or not").not_leader
+    assert passed(503, error="not alive", leader=None, uncertain=False).is_not_leader_response
+    assert not passed(503, error="not alive", leader=None, uncertain=True).is_not_leader_response
+    assert passed(200, success=False, message="Current state is not alive: STANDBY.").is_not_leader_response
+    assert not passed(500, action="ErrorResponse", message="may have it, or not").is_not_leader_response

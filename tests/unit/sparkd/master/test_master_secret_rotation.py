@@ -62,7 +62,7 @@ def run_worker(directory, master, sent, accepted=()):
 
 
 def stages(master):
-    report = master.rotation_report()
+    report = master.secret_rotation_report()
     return [report["stage"], *(worker["stage"] for worker in report["workers"])]
 
 
@@ -98,7 +98,7 @@ async def test_a_job_keeps_running_and_its_files_stay_available_in_every_step(ha
         with pytest.raises(WrongSecret):
             await connect("127.0.0.1", master.address().port, OLD)
         (tmp_path / "end").touch()
-        await until(lambda: master.cluster().driver(job.id).state == "FINISHED", "the job's end")
+        await until(lambda: master.cluster().find_driver(job.id).state == "FINISHED", "the job's end")
     assert len((tmp_path / "pids").read_text().split()) == 1
 
 
@@ -107,7 +107,7 @@ async def test_a_worker_uses_the_old_secret_for_a_master_that_missed_an_unfinish
     async with run_worker(tmp_path / "worker", master, NEW, BOTH) as worker:
         await until(lambda: worker.state() == "ALIVE", "the registration")
         install(tmp_path / "worker", NEW)
-        await until(lambda: "different cluster secret" in " ".join(worker.problems()), "the closed connection")
+        await until(lambda: "different cluster secret" in " ".join(worker.operator_warnings()), "the closed connection")
 
 
 async def test_a_master_with_a_retired_secret_serves_nothing_until_that_secret_is_installed_again(harness, tmp_path):
@@ -121,10 +121,10 @@ async def test_a_master_with_a_retired_secret_serves_nothing_until_that_secret_i
 
     # This engine cannot leave the election, like a custom engine that was written for an earlier release.
     stale = await start_master(harness, tmp_path / "stale", OLD, history=(OLD,))
-    await until(lambda: "missed a rotation of the cluster secret" in stale.coordination().get("trouble", ""), "the objection")
+    await until(lambda: "missed a rotation of the cluster secret" in stale.coordination_status().get("trouble", ""), "the objection")
     assert stale.status() is not MasterStatus.ALIVE
     assert not is_ready(stale)
-    assert stale.figures()["recovery_records"] == 0
+    assert stale.metric_values()["recovery_records"] == 0
     install(tmp_path / "stale", OLD, history=(OLD, NEW, OLD))
     await alive(stale)
 
@@ -147,7 +147,7 @@ async def test_uploads_accept_each_secret_until_it_is_retired(harness, tmp_path)
     path = f"{transfer.PATH}/{'0' * 64}"
 
     async def is_accepted(secret):
-        return await status_of(master.address().rest + path, {"Authorization": transfer.authorization(secret, "GET", path)}) == 404
+        return await status_of(master.address().rest + path, {"Authorization": transfer.authorization_header(secret, "GET", path)}) == 404
 
     assert await asyncio.gather(*map(is_accepted, BOTH)) == [True, True]
     install(tmp_path / "master", NEW)
@@ -157,16 +157,16 @@ async def test_uploads_accept_each_secret_until_it_is_retired(harness, tmp_path)
 
 async def test_the_workers_metrics_accept_each_token_until_its_secret_is_retired():
     secrets = ClusterSecrets(OLD)
-    login = access.worker_login(secrets)
+    login = access.build_worker_authenticator(secrets)
 
     async def is_accepted(secret):
         request = aiohttp.test_utils.make_mocked_request("GET", "/metrics", {"Authorization": f"Bearer {worker_metrics_token(secret)}"})
         request.transport.get_extra_info = lambda *_: None
         return isinstance(await login(request), Identity)
 
-    secrets.update(OLD, BOTH)
+    secrets.replace_secrets(OLD, BOTH)
     assert await asyncio.gather(*map(is_accepted, BOTH)) == [True, True]
-    secrets.update(NEW, ())
+    secrets.replace_secrets(NEW, ())
     assert await asyncio.gather(*map(is_accepted, BOTH)) == [False, True]
 
 

@@ -28,7 +28,7 @@ from sparkd.master.daemon import Master
 from sparkd.rpc import messages as msg
 from sparkd.rpc.spark import messages as sm
 from sparkd.settings import RecoverySettings
-from sparkd.util.clock import boot_s, wall_ms
+from sparkd.util.clock import seconds_since_boot, unix_time_ms
 
 
 class Stalling(MemoryEngine):
@@ -48,8 +48,8 @@ class WaitCounter:
     """Counts the calls that wait for the store, starting now."""
 
     def __init__(self, master: Master) -> None:
-        self.times, self._settled = 0, master.settled
-        master.settled = self.settled  # type: ignore[method-assign]
+        self.times, self._settled = 0, master.wait_until_stored
+        master.wait_until_stored = self.settled  # type: ignore[method-assign]
 
     async def settled(self) -> bool:
         self.times += 1
@@ -93,7 +93,7 @@ async def test_no_endpoint_shows_unstored_state(harness: GatewayHarness, monkeyp
         await until(lambda: core is not None and driver_id in core.completed_drivers, "its end, in memory")
         waiting = WaitCounter(leader)
         reading = [asyncio.create_task(page(url)) for url in (*notify, *others)]
-        asking = asyncio.create_task(client.ask("Master", sm.RequestDriverStatus(driver_id)))
+        asking = asyncio.create_task(client.send_request("Master", sm.RequestDriverStatus(driver_id)))
         everybody = [*reading, asking]
         await until(lambda: waiting.times == len(everybody) or any(task.done() for task in everybody), "all of them")
         assert not any(task.done() for task in everybody)
@@ -105,7 +105,7 @@ async def test_no_endpoint_shows_unstored_state(harness: GatewayHarness, monkeyp
         await until(lambda: waiting.times > before, "the newest state")
         assert not any(task.done() for task in (seldom, *everybody))
 
-        engine.cut, engine.clock = True, lambda: boot_s() + 60.0  # The lease also expires.
+        engine.cut, engine.clock = True, lambda: seconds_since_boot() + 60.0  # The lease also expires.
         assert await state() == ("STANDBY", [])
         engine.wake()
         assert await seldom == ("STANDBY", [])
@@ -118,10 +118,10 @@ async def test_no_endpoint_shows_unstored_state(harness: GatewayHarness, monkeyp
         await alive(leader)
         assert await state() == ("ALIVE", ["FINISHED"])
         assert all(["FINISHED" in await page(url) for url in notify])
-        assert await client.ask("Master", sm.RequestDriverStatus(driver_id)) == sm.DriverStatusResponse(
+        assert await client.send_request("Master", sm.RequestDriverStatus(driver_id)) == sm.DriverStatusResponse(
             True, "FINISHED", "w1", f"127.0.0.1:{worker.info.port}"
         )
-    figures = leader.figures()
+    figures = leader.metric_values()
     assert leader.cluster() is core and (figures["reloads_total"], figures["refused_requests_total"]) == (0, 0)
 
 
@@ -130,7 +130,7 @@ async def test_an_application_is_reported_as_inactive_only_after_that_is_stored(
     leader = await harness.leading(engine)
     _, driver, _ = await harness.launched(leader)
     engine.gate.clear()
-    leader.post(UnregisterApplication(driver.app_id))
+    leader.post_event(UnregisterApplication(driver.app_id))
     killing = asyncio.create_task(leader.kill_application(driver.app_id))
     await settle()
     assert not killing.done()
@@ -144,7 +144,11 @@ async def test_a_change_that_the_store_rejects_is_not_acknowledged(harness, tmp_
     leader = await harness.master(given=replace(settings(), recovery=RecoverySettings(state_dir=tmp_path)))
     await alive(leader)
     worker, driver, _ = await harness.launched(leader)
-    target = {"kill_application": driver.app_id, "decommission": [worker.info.host], "revoke": Revocation("user", "ada", wall_ms(), "otto")}
+    target = {
+        "kill_application": driver.app_id,
+        "decommission": [worker.info.host],
+        "revoke": Revocation("user", "ada", unix_time_ms(), "otto"),
+    }
     harness.ensemble.refuse = "No space left on device"
     with pytest.raises(NotDurable):
         await getattr(leader, change)(target[change])
@@ -160,7 +164,7 @@ class Held(FakeMaster):
         super().__init__()
         self.stored: list[asyncio.Future[bool]] = []
 
-    async def settled(self) -> bool:
+    async def wait_until_stored(self) -> bool:
         self.stored.append(asyncio.get_running_loop().create_future())
         return await self.stored[-1]
 
@@ -171,11 +175,11 @@ async def test_json_waits_for_the_first_response_of_a_term_and_follows_a_slow_st
     monkeypatch.setattr(json_pages, "ASKED_S", 3600.0)
     daemon = Held()
     texts = iter(range(1, 100))
-    daemon.core = SimpleNamespace(json_state=lambda: {"cores": next(texts)})  # type: ignore[assignment]
+    daemon.core = SimpleNamespace(state_as_spark_json=lambda: {"cores": next(texts)})  # type: ignore[assignment]
     shown = StoredState(daemon)
 
     async def cores() -> str:
-        return (await shown.text()).partition('"cores":')[2].partition(",")[0]
+        return (await shown.committed_state_text()).partition('"cores":')[2].partition(",")[0]
 
     readers = [asyncio.create_task(cores()) for _ in range(3)]
     await until(lambda: len(daemon.stored) == 3)
@@ -209,7 +213,7 @@ async def test_settled_returns_immediately_if_the_queue_is_empty() -> None:
         harness.post(Outcome((write("a"),), (ack(1),)))
         await until(lambda: harness.out)
         await settle()
-        reading = harness.line.settled()
+        reading = harness.line.wait_until_stored()
         with pytest.raises(StopIteration) as end:
             reading.send(None)  # The coroutine completes without yielding to the event loop.
         assert end.value.value is True
@@ -221,10 +225,10 @@ async def test_settled_does_not_wait_for_later_events() -> None:
         harness.store.before = harness.store.gate.clear  # one transaction at a time
         harness.post(Outcome((write("a"),)))
         await settle()
-        readers = [asyncio.create_task(harness.line.settled()) for _ in range(100)]
+        readers = [asyncio.create_task(harness.line.wait_until_stored()) for _ in range(100)]
         await settle()
         harness.post(Outcome((write("b"),)))
-        late = asyncio.create_task(harness.line.settled())
+        late = asyncio.create_task(harness.line.wait_until_stored())
         await settle()
         assert not any(reader.done() for reader in readers) and len(harness.line) == 1
         harness.store.gate.set()
@@ -241,7 +245,7 @@ async def test_settled_reports_lost_leadership_without_counting_as_a_rejected_re
         harness.post(Outcome((write("a"),), (ack(1),)))
         if how == "lease over":
             harness.store.lease = 0.01
-        reading = asyncio.create_task(harness.line.settled())
+        reading = asyncio.create_task(harness.line.wait_until_stored())
         await settle()
         if how == "closed":
             harness.line.close()
@@ -249,7 +253,7 @@ async def test_settled_reports_lost_leadership_without_counting_as_a_rejected_re
             harness.line.suspend()
         else:
             harness.store.lease = 0.0
-        assert await reading is False and await harness.line.settled() is False
+        assert await reading is False and await harness.line.wait_until_stored() is False
         if how == "suspended":
             await until(
                 lambda: harness.line._suspend_timer is not None and harness.line._suspend_timer.when() <= asyncio.get_running_loop().time()
@@ -286,7 +290,7 @@ async def test_apache_workers_get_replies_only_after_the_state_is_stored(cluster
 
 async def test_replies_based_on_discarded_state_are_not_sent(cluster: Cluster) -> None:
     worker = await cluster.worker(retry_s=60.0)
-    memory, waiting = cluster.leader.in_memory(), WaitCounter(cluster.leader)
+    memory, waiting = cluster.leader.in_memory_cluster(), WaitCounter(cluster.leader)
     may, settled = asyncio.Event(), waiting._settled
 
     async def late() -> bool:
@@ -302,8 +306,10 @@ async def test_replies_based_on_discarded_state_are_not_sent(cluster: Cluster) -
     with pytest.raises(NotDurable):
         await cluster.leader.submit(TRUE)
     cluster.harness.ensemble.refuse = ""
-    await until(lambda: cluster.leader.in_memory() not in (None, memory), "what is stored")
+    await until(lambda: cluster.leader.in_memory_cluster() not in (None, memory), "what is stored")
     may.set()
-    await until(lambda: not any("ApacheWorkers._end" in repr(task.get_coro()) for task in asyncio.all_tasks()), "its end")
+    await until(
+        lambda: not any("ApacheWorkers._kill_after_state_is_stored" in repr(task.get_coro()) for task in asyncio.all_tasks()), "its end"
+    )
     await until(lambda: cluster.known(worker).connected, "the worker, asked anew")
     assert waiting.times == 1 and not worker.of(sm.KillExecutor)

@@ -32,14 +32,14 @@ def manager(tmp_path: Path) -> Iterator[socket.socket]:
 
 def test_state_changes_are_sent(manager: socket.socket) -> None:
     notifier = Notifier({"NOTIFY_SOCKET": manager.getsockname()})
-    notifier.ready("STANDBY, leader: none")
+    notifier.notify_ready("STANDBY, leader: none")
     assert manager.recv(1000) == b"READY=1\nSTATUS=STANDBY, leader: none"
-    notifier.status("two\nlines=1")
+    notifier.notify_status("two\nlines=1")
     assert manager.recv(1000) == b"STATUS=two lines=1", "a line break would begin another assignment"
-    notifier.stopping()
+    notifier.notify_stopping()
     assert manager.recv(1000) == b"STOPPING=1"
     notifier.close()
-    notifier.status("after the end")
+    notifier.notify_status("after the end")
 
 
 def test_abstract_socket() -> None:
@@ -47,7 +47,7 @@ def test_abstract_socket() -> None:
         name = f"sparkd-test-{os.getpid()}"
         listening.bind("\0" + name)
         listening.settimeout(DEADLINE_S)
-        Notifier({"NOTIFY_SOCKET": "@" + name}).ready("x")
+        Notifier({"NOTIFY_SOCKET": "@" + name}).notify_ready("x")
         assert listening.recv(1000).startswith(b"READY=1")
 
 
@@ -55,7 +55,7 @@ def test_nothing_is_sent_without_a_notify_socket(tmp_path, monkeypatch, notifica
     monkeypatch.chdir(tmp_path)  # The relative path then names the listening socket.
     for value in ("", "notify", str(tmp_path / "gone")):
         notifier = Notifier({"NOTIFY_SOCKET": value} if value else {})
-        notifier.ready("x")
+        notifier.notify_ready("x")
         notifier.close()
     assert notifications() == []
 
@@ -65,7 +65,7 @@ def test_the_event_loop_sends_watchdog_keep_alives(manager: socket.socket) -> No
 
     async def run() -> int:
         notifier = Notifier({"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "60000", "WATCHDOG_PID": str(os.getpid())})
-        notifier.watch(asyncio.get_running_loop())
+        notifier.send_watchdog_keepalives(asyncio.get_running_loop())
         answers = 0
         while answers < 3:
             await asyncio.sleep(0.005)
@@ -135,4 +135,4 @@ async def test_master_shows_a_store_error_to_systemd_and_the_web_ui(harness, not
     with pytest.raises(NotDurable):
         await leader.submit(TRUE)
     await until(lambda: harness.ensemble.refuse in notifications()[-1])
-    assert harness.ensemble.refuse in leader.coordination()["trouble"]
+    assert harness.ensemble.refuse in leader.coordination_status()["trouble"]

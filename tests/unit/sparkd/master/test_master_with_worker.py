@@ -28,13 +28,13 @@ async def running(work_dir: Path, *masters: Master) -> AsyncIterator[Worker]:
     try:
         yield worker
     finally:
-        worker._finish("stop")
+        worker._request_shutdown("stop")
         await task
 
 
 def state(master: Master, driver_id: str) -> str:
     cluster = master.cluster()
-    driver = cluster.driver(driver_id) if cluster is not None else None
+    driver = cluster.find_driver(driver_id) if cluster is not None else None
     return str(driver.state) if driver is not None else ""
 
 
@@ -57,7 +57,7 @@ async def test_a_driver_that_exits_while_there_is_no_leader_keeps_its_result(har
         harness.ensemble.quorum = False
         await until(lambda: leader.status() is MasterStatus.STANDBY, "nobody leads")
         gate.touch()
-        await until(lambda: not worker.running(), "its end")
+        await until(lambda: not worker.running_processes(), "its end")
         harness.ensemble.quorum = True
         harness.ensemble.expire(engine_of(leader))
         await alive(standby)
@@ -90,4 +90,4 @@ async def test_a_suspended_leader_resumes_with_its_worker(harness: MasterHarness
         await alive(leader)
         second = await leader.submit(shell("exit 0"))
         await until(lambda: state(leader, second.id) == "FINISHED", "FINISHED")
-    assert leader.figures()["elections_total"] == 1
+    assert leader.metric_values()["elections_total"] == 1

@@ -26,7 +26,7 @@ class Leader:
 
     async def check(self):
         with mock.patch("sparkd.master.silent_hosts.is_unreachable", self.probe):
-            await SilentHosts(self.silent, self.engine, lambda: self.cluster, self.events.append).check()
+            await SilentHosts(self.silent, self.engine, lambda: self.cluster, self.events.append).probe_silent_hosts()
 
 
 async def test_an_unreachable_host_is_reported_once():

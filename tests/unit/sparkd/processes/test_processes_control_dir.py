@@ -12,9 +12,9 @@ import pytest
 from worker_harness import ref
 
 from sparkd.processes import control_dir
-from sparkd.processes.control_dir import take, where
+from sparkd.processes.control_dir import create_and_lock, find_layout
 from sparkd.processes.files import Layout, Lock, State, WorkDirError, load_state, save_state
-from sparkd.processes.orphan_scan import restore_live_shims
+from sparkd.processes.orphan_scan import restore_live_shim_files
 from sparkd.processes.runs import Run, ShimSpec
 
 
@@ -27,23 +27,23 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def used(work: Path, state_dir: Path | None = None, name: str = "worker-1") -> Layout:
     """Lock a work directory, store a worker id in it, and release it."""
-    layout, lock = take(work, state_dir)
+    layout, lock = create_and_lock(work, state_dir)
     save_state(layout, State(name))
-    lock.release()
+    lock.release_lock()
     return layout
 
 
 def earlier(work: Path, name: str = "worker-0") -> Layout:
     """Create the files that a worker of an earlier release leaves behind."""
     layout = Layout(work, work / ".sparkd")
-    layout.make()
+    layout.create_directories()
     save_state(layout, State(name))
     return layout
 
 
 def who(work: Path, state_dir: Path | None = None) -> str:
-    layout, lock = take(work, state_dir)
-    lock.release()
+    layout, lock = create_and_lock(work, state_dir)
+    lock.release_lock()
     state = load_state(layout)
     return state.worker_id if state else ""
 
@@ -51,10 +51,10 @@ def who(work: Path, state_dir: Path | None = None) -> str:
 def test_control_directory_is_next_to_the_work_directory_and_survives_its_removal(tmp_path: Path) -> None:
     work = tmp_path / "spark/work"
     layout = used(work)
-    assert layout == where(work) == Layout(work, tmp_path / "spark/work.sparkd")
+    assert layout == find_layout(work) == Layout(work, tmp_path / "spark/work.sparkd")
     assert layout.control.stat().st_mode & 0o777 == 0o700
     shutil.rmtree(work)
-    assert where(work) == layout
+    assert find_layout(work) == layout
     assert who(work) == "worker-1" and (work / ".sparkd").resolve() == layout.control
 
 
@@ -87,17 +87,17 @@ def test_unwritable_parent_falls_back_to_the_home_directory_permanently(tmp_path
     assert layout.control.parent == home and layout.control.name.startswith("work-")
     in_the_way.unlink()
     shutil.rmtree(tmp_path / "work")
-    assert who(tmp_path / "work") == "worker-1" and where(tmp_path / "work") == layout
+    assert who(tmp_path / "work") == "worker-1" and find_layout(tmp_path / "work") == layout
 
 
 def test_error_names_the_state_dir_key_if_no_location_is_usable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "work.sparkd").touch()
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "work.sparkd"))
     with pytest.raises(WorkDirError, match=r"set spark\.sparkd\.worker\.stateDir to a writable directory"):
-        take(tmp_path / "work")
+        create_and_lock(tmp_path / "work")
     assert used(tmp_path / "work", tmp_path / "given").control.parent == tmp_path / "given"
     with pytest.raises(WorkDirError, match="File exists"):
-        take(tmp_path / "other", tmp_path / "work.sparkd")
+        create_and_lock(tmp_path / "other", tmp_path / "work.sparkd")
 
 
 def test_state_dir_key_moves_the_control_directory_in_both_directions(tmp_path: Path) -> None:
@@ -106,7 +106,7 @@ def test_state_dir_key_moves_the_control_directory_in_both_directions(tmp_path: 
     for state_dir in (tmp_path / "one", tmp_path / "two", None, tmp_path / "one"):
         assert who(work, state_dir) == "worker-1"
         assert (beside / "state.json").exists() and (work / ".sparkd/state.json").exists()  # The old paths still work.
-        assert state_dir is None or where(work, state_dir).control.parent == state_dir
+        assert state_dir is None or find_layout(work, state_dir).control.parent == state_dir
 
 
 @pytest.mark.parametrize("exchange", [True, False])
@@ -116,16 +116,16 @@ def test_legacy_control_directory_is_moved_and_replaced_by_a_link(tmp_path: Path
     old = earlier(tmp_path / "work")
     lock = Lock(old)
     with pytest.raises(WorkDirError, match=rf"another worker \(pid {os.getpid()}\) uses the work directory"):
-        take(tmp_path / "work")
+        create_and_lock(tmp_path / "work")
     assert not old.control.is_symlink()
-    lock.release()
-    layout, lock = take(tmp_path / "work")
+    lock.release_lock()
+    layout, lock = create_and_lock(tmp_path / "work")
     assert layout.control == tmp_path / "work.sparkd" and load_state(layout) == State("worker-0")
     for other in (old, layout):  # Check the paths of both the earlier and the current release.
         with pytest.raises(WorkDirError, match="another worker"):
             Lock(other)
-    lock.release()
-    old.make()  # After a downgrade, the earlier release still finds its files.
+    lock.release_lock()
+    old.create_directories()  # After a downgrade, the earlier release still finds its files.
     assert load_state(old) == State("worker-0")
 
 
@@ -134,14 +134,14 @@ def test_legacy_control_directory_that_cannot_be_moved_is_used_in_place(tmp_path
     old = earlier(work)
     (tmp_path / "work.sparkd").touch()
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "work.sparkd"))
-    assert who(work) == "worker-0" and where(work) == old
+    assert who(work) == "worker-0" and find_layout(work) == old
     shutil.rmtree(work)
-    control_dir.restore(old)
-    old.make()
+    control_dir.restore_work_dir(old)
+    old.create_directories()
     assert old.control.is_dir() and not old.control.is_symlink()
     (tmp_path / "work.sparkd").unlink()
     save_state(old, State("worker-0"))
-    assert who(work) == "worker-0" and where(work).control == tmp_path / "work.sparkd"  # The move succeeds at the next start.
+    assert who(work) == "worker-0" and find_layout(work).control == tmp_path / "work.sparkd"  # The move succeeds at the next start.
 
 
 def test_most_recently_used_control_directory_wins(tmp_path: Path) -> None:
@@ -164,23 +164,23 @@ def test_move_to_another_file_system_keeps_a_live_shim(tmp_path: Path) -> None:
 
     async def history() -> None:
         old = earlier(tmp_path / "work")
-        run = Run(old.attempt(ref()) / "1-1")
+        run = Run(old.attempt_control_dir(ref()) / "1-1")
         argv = ("/bin/sh", "-c", "while [ ! -e go ]; do sleep 0.02; done; exit 5")
-        directory = old.process("driver-1", 1)
+        directory = old.process_work_dir("driver-1", 1)
         assert await run.start(ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, directory, 1000, 1, 1.0)) is None
-        assert await run.find() is None
+        assert await run.read_exit_or_attach() is None
         run.close()
-        layout, lock = take(tmp_path / "work", state_dir)
+        layout, lock = create_and_lock(tmp_path / "work", state_dir)
         assert layout.control.parent == state_dir and load_state(layout) == State("worker-0")
         assert [path.name for path in (tmp_path / "work").iterdir() if path.name.startswith(".")] == [".sparkd"]
         with pytest.raises(WorkDirError, match="another worker"):
             Lock(layout)
-        restore_live_shims(layout)
-        again = Run(layout.attempt(ref()) / "1-1")
-        assert await again.find() is None
+        restore_live_shim_files(layout)
+        again = Run(layout.attempt_control_dir(ref()) / "1-1")
+        assert await again.read_exit_or_attach() is None
         (directory / "go").touch()
-        assert (await again.wait()).code == 5
-        lock.release()
+        assert (await again.wait_for_exit()).code == 5
+        lock.release_lock()
 
     try:
         asyncio.run(history())
@@ -191,8 +191,8 @@ def test_move_to_another_file_system_keeps_a_live_shim(tmp_path: Path) -> None:
 def test_hosts_that_share_a_home_directory_use_separate_control_directories(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     places = []
     for machine in (b"one", b"other"):
-        monkeypatch.setattr(control_dir, "_machine", lambda machine=machine: machine)
-        places.append(where(tmp_path / "work", tmp_path / "home").control)
+        monkeypatch.setattr(control_dir, "_read_machine_id", lambda machine=machine: machine)
+        places.append(find_layout(tmp_path / "work", tmp_path / "home").control)
     assert len(set(places)) == 2
 
 
@@ -200,10 +200,10 @@ def test_interrupted_move_is_retried(tmp_path: Path) -> None:
     earlier(tmp_path / "work")
     (tmp_path / "work.sparkd").symlink_to(tmp_path / "work.sparkd")
     assert who(tmp_path / "work") == "worker-0"
-    assert where(tmp_path / "work").control == tmp_path / "work.sparkd"
+    assert find_layout(tmp_path / "work").control == tmp_path / "work.sparkd"
 
 
 def test_directory_owned_by_another_user_is_not_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, home: Path) -> None:
     (tmp_path / "work.sparkd/run").mkdir(parents=True)
-    monkeypatch.setattr(control_dir, "_is_ours", lambda path, _: path.name != "work.sparkd")
+    monkeypatch.setattr(control_dir, "_has_trusted_owner", lambda path, _: path.name != "work.sparkd")
     assert used(tmp_path / "work").control.parent == home

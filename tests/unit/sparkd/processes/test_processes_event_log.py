@@ -12,7 +12,7 @@ from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport
 from sparkd.processes.active_process import ActiveProcess
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import event_log
-from sparkd.processes.launching.event_log import extra_properties, local_directory
+from sparkd.processes.launching.event_log import event_log_properties, to_local_path
 from sparkd.processes.prepare import HostLaunchError, Preparer
 from sparkd.processes.runs import ShimSpec
 from sparkd.settings import WorkerSettings
@@ -20,26 +20,26 @@ from sparkd.settings import WorkerSettings
 
 def test_submission_without_event_log_settings_inherits_the_host_defaults(tmp_path: Path) -> None:
     defaults = {"spark.eventLog.enabled": "true", "spark.eventLog.dir": f"file://{tmp_path}", "spark.cores.max": "3"}
-    assert extra_properties("d", {"spark.app.name": "a"}, defaults) == {
+    assert event_log_properties("d", {"spark.app.name": "a"}, defaults) == {
         "spark.eventLog.enabled": "true",
         "spark.eventLog.dir": f"file://{tmp_path}",
     }
-    assert extra_properties("d", {"spark.eventLog.enabled": "false"}, defaults) == {}
-    assert extra_properties("d", {}, {}) == {}
-    assert extra_properties("d", {"spark.eventLog.dir": "hdfs:///mine"}, defaults) == {"spark.eventLog.enabled": "true"}
+    assert event_log_properties("d", {"spark.eventLog.enabled": "false"}, defaults) == {}
+    assert event_log_properties("d", {}, {}) == {}
+    assert event_log_properties("d", {"spark.eventLog.dir": "hdfs:///mine"}, defaults) == {"spark.eventLog.enabled": "true"}
 
 
 def test_event_log_is_disabled_if_the_directory_is_missing(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     given = {"spark.eventLog.enabled": "true", "spark.eventLog.dir": str(tmp_path / "mounted")}
-    assert extra_properties("d-1", given, {}) == {"spark.eventLog.enabled": "false"}
+    assert event_log_properties("d-1", given, {}) == {"spark.eventLog.enabled": "false"}
     assert "no_event_log driver=d-1" in caplog.text
     (tmp_path / "mounted").mkdir()
-    assert extra_properties("d-1", given, {}) == {}
-    assert extra_properties("d-1", {**given, "spark.eventLog.dir": "hdfs:///logs"}, {}) == {}
+    assert event_log_properties("d-1", given, {}) == {}
+    assert event_log_properties("d-1", {**given, "spark.eventLog.dir": "hdfs:///logs"}, {}) == {}
 
 
 def test_local_directory_parses_paths_and_urls() -> None:
-    assert [local_directory(text) for text in ("/a/b", "file:/a%20b", "file:///a", "hdfs://n/a", "s3a://b/a")] == [
+    assert [to_local_path(text) for text in ("/a/b", "file:/a%20b", "file:///a", "hdfs://n/a", "s3a://b/a")] == [
         *(Path("/a/b"), Path("/a b"), Path("/a")),
         *(None, None),
     ]
@@ -54,8 +54,8 @@ def prepared(tmp_path: Path, defaults: bytes) -> ShimSpec:
     layout = Layout(tmp_path / "work", tmp_path / "control")
     driver = DriverDescription("python", resource=str(tmp_path / "program.py"))
     process = ActiveProcess(ProcessReport(ProcessRef("driver", "d", 1), "RUNNING", 1, 512), driver)
-    layout.attempt(process.ref).mkdir(parents=True)
-    return asyncio.run(Preparer(settings, layout).order(process))
+    layout.attempt_control_dir(process.ref).mkdir(parents=True)
+    return asyncio.run(Preparer(settings, layout).prepare_shim_spec(process))
 
 
 def test_hanging_file_system_does_not_occupy_the_default_thread_pool(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -65,7 +65,7 @@ def test_hanging_file_system_does_not_occupy_the_default_thread_pool(tmp_path: P
         looked.append(threading.current_thread().name)
         return True
 
-    monkeypatch.setattr(event_log, "local_directory", lambda _: type("Mounted", (), {"is_dir": look})())
+    monkeypatch.setattr(event_log, "to_local_path", lambda _: type("Mounted", (), {"is_dir": look})())
     assert prepared(tmp_path, b"spark.eventLog.enabled true\n").argv
     assert len(looked) == 1 and looked[0].startswith("fetch")
 

@@ -9,21 +9,21 @@ from pathlib import Path
 import pytest
 import spark_homes
 
-from sparkd.config.files import argument_file, properties
+from sparkd.config.files import parse_properties, split_argument_file
 from sparkd.core.values import DriverDescription, ProcessRef
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.disk import scratch
-from sparkd.processes.disk.retention import clean
+from sparkd.processes.disk.retention import remove_expired_directories
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import java, launch
-from sparkd.processes.launching.executor import JAR, executor
+from sparkd.processes.launching.executor import JAR, build_executor_launch
 from sparkd.processes.launching.homes import Homes, NoSuchSpark
 from sparkd.processes.launching.launch import LaunchContext, LaunchError
 from sparkd.rpc.spark import codec
 from sparkd.rpc.spark.messages import Command
 from sparkd.rpc.suid.lines import SparkVersions
 from sparkd.shared import writes_jar
-from sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
 
 REF = ProcessRef("executor", "app-1", 3)
 COMMAND = Command(
@@ -55,7 +55,7 @@ def place(tmp_path: Path) -> LaunchContext:
 
 
 def test_executor_command_matches_spark(place: LaunchContext) -> None:
-    plan = executor(REF, 7, 2, 512, COMMAND, place, ("/d1", "/d2"))
+    plan = build_executor_launch(REF, 7, 2, 512, COMMAND, place, ("/d1", "/d2"))
     home = place.spark_home
     class_path = f"/its.jar:{home}/conf:{home}/jars/slf4j-api-2.0.17.jar:{home}/jars/*:/hc:{writes_jar.PATH}:{JAR}"
     assert plan.argv == (
@@ -86,15 +86,15 @@ def test_executor_command_matches_spark(place: LaunchContext) -> None:
 def test_application_environment_overrides_the_inherited_environment(place: LaunchContext) -> None:
     given = {"AWS_SECRET_ACCESS_KEY": "s", "OMP_NUM_THREADS": "2", "LD_PRELOAD": "/x.so", "NOTIFY_SOCKET": "/run/n"}
     command = dataclasses.replace(COMMAND, environment={"OMP_NUM_THREADS": "8"})
-    environment = executor(REF, 0, 1, 512, command, dataclasses.replace(place, base=place.base | given), ()).environment
+    environment = build_executor_launch(REF, 0, 1, 512, command, dataclasses.replace(place, base=place.base | given), ()).environment
     assert (environment["AWS_SECRET_ACCESS_KEY"], environment["OMP_NUM_THREADS"], environment["LD_PRELOAD"]) == ("s", "8", "/x.so")
     assert not {"NOTIFY_SOCKET", "SPARKD_SECRET"} & set(environment)
 
 
 @pytest.mark.parametrize("line", ["3.5", "4.0"])
 def test_a_recorded_application_becomes_an_executor(place: LaunchContext, line: str) -> None:
-    command = codec.application(spark_homes.application(line).payload, SparkVersions()).command
-    argv = executor(REF, 0, 1, 512, command, place, ()).argv
+    command = codec.decode_app_description(spark_homes.application(line).payload, SparkVersions()).command
+    argv = build_executor_launch(REF, 0, 1, 512, command, place, ()).argv
     assert argv[argv.index("org.apache.spark.executor.CoarseGrainedExecutorBackend") + 1 :][2:] == (
         *("--executor-id", "3", "--hostname", "w1", "--cores", "1", "--app-id", "app-1"),
         *("--worker-url", "{{WORKER_URL}}", "--resourceProfileId", "0"),
@@ -104,34 +104,34 @@ def test_a_recorded_application_becomes_an_executor(place: LaunchContext, line: 
 
 def test_rpc_tls_is_rejected(place: LaunchContext) -> None:
     with pytest.raises(LaunchError, match="does not support"):
-        executor(REF, 0, 1, 512, dataclasses.replace(COMMAND, java_opts=("-Dspark.ssl.rpc.enabled=TRUE",)), place, ())
+        build_executor_launch(REF, 0, 1, 512, dataclasses.replace(COMMAND, java_opts=("-Dspark.ssl.rpc.enabled=TRUE",)), place, ())
 
 
 def test_executor_fails_without_spark(place: LaunchContext, tmp_path: Path) -> None:
     with pytest.raises(LaunchError, match="no Spark is installed"):
-        executor(REF, 0, 1, 512, COMMAND, dataclasses.replace(place, spark_home=""), ())
+        build_executor_launch(REF, 0, 1, 512, COMMAND, dataclasses.replace(place, spark_home=""), ())
     with pytest.raises(LaunchError, match="cannot be read"):
-        executor(REF, 0, 1, 512, COMMAND, dataclasses.replace(place, spark_home=str(tmp_path / "none")), ())
+        build_executor_launch(REF, 0, 1, 512, COMMAND, dataclasses.replace(place, spark_home=str(tmp_path / "none")), ())
 
 
 def test_class_path_has_no_duplicates_and_slf4j_first_on_spark_4(tmp_path: Path) -> None:
     old = str(spark_homes.spark_home(tmp_path / "old", "3.5"))
     entries = ("/a.jar", "/a.jar:/b.jar", "")
-    found = java.class_path(entries, str(tmp_path), old, {"SPARK_DIST_CLASSPATH": "/a.jar:/d", "YARN_CONF_DIR": str(tmp_path)})
+    found = java.build_class_path(entries, str(tmp_path), old, {"SPARK_DIST_CLASSPATH": "/a.jar:/d", "YARN_CONF_DIR": str(tmp_path)})
     assert found == ["/a.jar", "/b.jar", f"{tmp_path}/", f"{old}/jars/*", "/d"]
 
 
 def test_java_opts_file_is_parsed(tmp_path: Path) -> None:
-    assert java.file_options(tmp_path / "java-opts") == []
+    assert java.read_java_opts_file(tmp_path / "java-opts") == []
     (tmp_path / "java-opts").write_text("-Da=\"b c\" '-Dd=\\e'\n\n -Df=\\\"g ''\n")
-    assert java.file_options(tmp_path / "java-opts") == ["-Da=b c", "-Dd=\\e", '-Df="g', ""]
+    assert java.read_java_opts_file(tmp_path / "java-opts") == ["-Da=b c", "-Dd=\\e", '-Df="g', ""]
     (tmp_path / "java-opts").write_text("-Da='b")
     with pytest.raises(java.JavaError, match="quote"):
-        java.file_options(tmp_path / "java-opts")
+        java.read_java_opts_file(tmp_path / "java-opts")
 
 
 def test_property_escapes() -> None:
-    assert java.property_text("a:b#c!\\é😀") == "a\\:b\\#c\\!\\\\\\u00e9\\ud83d\\ude00"
+    assert java.escape_property_text("a:b#c!\\é😀") == "a\\:b\\#c\\!\\\\\\u00e9\\ud83d\\ude00"
 
 
 # DriverWrapper
@@ -144,12 +144,12 @@ def jvm(**other: object) -> DriverDescription:
 
 
 def private(plan: launch.Launch) -> list[str]:
-    return argument_file(plan.files["java.options"])
+    return split_argument_file(plan.files["java.options"])
 
 
 def test_properties_keep_their_order_around_a_users_argument_file() -> None:
     options = ["-Da=1", "-Xss1m", "@/own", "-Da=2", "-javaagent:a.jar=apiKey=hidden"]
-    argv, files = java.with_secrets_apart("/no/java", options, ["Main"], "/p")
+    argv, files = java.build_argv_without_secrets("/no/java", options, ["Main"], "/p")
     assert argv == ["/no/java", "-Xss1m", "@/p/java.options", "@/own", "@/p/java.options.1", "Main"]
     assert files == {"java.options": '"-Da=1"\n', "java.options.1": '"-Da=2"\n"-javaagent:a.jar=apiKey=hidden"\n'}
 
@@ -157,28 +157,30 @@ def test_properties_keep_their_order_around_a_users_argument_file() -> None:
 @pytest.mark.parametrize("value", ["\0", "\ud800"])
 def test_a_property_that_cannot_be_an_argument_is_rejected(place: LaunchContext, value: str) -> None:
     with pytest.raises(LaunchError, match="zero byte or an invalid Unicode character"):
-        launch.driver(DRIVER, jvm(properties={"spark.a": value}), place, "/d/app.jar")
+        launch.build_driver_launch(DRIVER, jvm(properties={"spark.a": value}), place, "/d/app.jar")
 
 
 def test_java_8_gets_no_argument_file_and_no_secret(tmp_path: Path) -> None:
     (tmp_path / "jre/lib").mkdir(parents=True)
     (tmp_path / "jre/lib/rt.jar").touch()
-    command, options = f"{tmp_path}/bin/java", ["-Da=1", f"-D{REDACTION_KEY}={redaction_pattern({})}"]
-    assert java.with_secrets_apart(command, options, ["Main"], "/p") == ([command, *options, "Main"], {})
+    command, options = f"{tmp_path}/bin/java", ["-Da=1", f"-D{REDACTION_KEY}={build_redaction_pattern({})}"]
+    assert java.build_argv_without_secrets(command, options, ["Main"], "/p") == ([command, *options, "Main"], {})
     with pytest.raises(java.JavaError, match=r"^-Dmy.apiKey has a secret, but Java 8"):
-        java.with_secrets_apart(command, ["-Dmy.apiKey=hidden"], ["Main"], "/p")
+        java.build_argv_without_secrets(command, ["-Dmy.apiKey=hidden"], ["Main"], "/p")
 
 
 def test_the_jvm_of_a_python_driver_gets_its_properties_from_a_file(place: LaunchContext) -> None:
     key = "spark.driver.extraJavaOptions"
-    plan = launch.driver(DRIVER, DriverDescription("python", properties={key: "-Xss1m '-Da=b c'"}), place, "/d/job.py")
-    assert properties(plan.files["spark.properties"])[key] == f"-Xss1m @/p/java.options.{key}"
+    plan = launch.build_driver_launch(DRIVER, DriverDescription("python", properties={key: "-Xss1m '-Da=b c'"}), place, "/d/job.py")
+    assert parse_properties(plan.files["spark.properties"])[key] == f"-Xss1m @/p/java.options.{key}"
     assert plan.files[f"java.options.{key}"] == '"-Da=b c"\n'
 
 
 def test_a_jvm_driver_runs_under_driver_wrapper(place: LaunchContext) -> None:
     properties = {"spark.app.name": "n", "spark.ssl.keyPassword": 'p "q"'}
-    plan = launch.driver(DRIVER, jvm(properties=properties, java_options=("-Xss1m",), class_path=("/x.jar",)), place, "/d/app.jar")
+    plan = launch.build_driver_launch(
+        DRIVER, jvm(properties=properties, java_options=("-Xss1m",), class_path=("/x.jar",)), place, "/d/app.jar"
+    )
     home, argv = place.spark_home, list(plan.argv)
     class_path = f"/x.jar:{home}/conf:{home}/jars/slf4j-api-2.0.17.jar:{home}/jars/*:/hc:{writes_jar.PATH}"
     assert argv[:4] == ["/opt/java/bin/java", "-cp", class_path, "-Xmx512M"]
@@ -191,7 +193,7 @@ def test_a_jvm_driver_runs_under_driver_wrapper(place: LaunchContext) -> None:
 
 def test_jvm_driver_without_spark_runs_its_main_class_directly(place: LaunchContext) -> None:
     alone = dataclasses.replace(place, spark_home="", java_home="")
-    plan = launch.driver(DRIVER, jvm(library_path=("/lib1", "/lib2"), properties={"k": "v"}), alone, "/d/app.jar")
+    plan = launch.build_driver_launch(DRIVER, jvm(library_path=("/lib1", "/lib2"), properties={"k": "v"}), alone, "/d/app.jar")
     assert plan.argv[:4] == ("java", "-cp", "/d/app.jar", "-Xmx512M") and plan.argv[-3:] == ("org.Main", "a", "1")
     assert plan.environment["LD_LIBRARY_PATH"] == "/lib1:/lib2:/base" and not plan.worker_url
     assert "-Dk=v" in private(plan) and not any("spark.master" in part for part in private(plan))
@@ -201,7 +203,7 @@ def test_driver_submitted_over_spark_rpc_uses_its_own_command(place: LaunchConte
     whole = {"SPARK_HOME": "/theirs", "SPARK_CONF_DIR": "/theirs/conf", "SPARK_LOCAL_IP": "1.2.3.4", "JAVA_HOME": "/no/such", "MINE": "1"}
     arguments = ("{{WORKER_URL}}", "{{USER_JAR}}", "org.Main", "{{CORES}}")
     command = Command(launch.WRAPPER, arguments, whole, java_opts=(launch.MODULE_OPTIONS[0], "-Dspark.master=spark://h:7077"))
-    plan = launch.driver(DRIVER, jvm(payload=b"x"), dataclasses.replace(place, java_home=""), "/d/app.jar", command)
+    plan = launch.build_driver_launch(DRIVER, jvm(payload=b"x"), dataclasses.replace(place, java_home=""), "/d/app.jar", command)
     assert plan.argv[0] == "java"
     assert private(plan)[-3:] == [
         "-Dspark.master=spark://h:7077",
@@ -213,7 +215,7 @@ def test_driver_submitted_over_spark_rpc_uses_its_own_command(place: LaunchConte
     assert plan.environment["MINE"] == "1" and plan.environment["SPARK_HOME"] == place.spark_home
     assert not {"SPARK_CONF_DIR", "SPARK_LOCAL_IP", "JAVA_HOME"} & set(plan.environment)
     with pytest.raises(LaunchError, match="no Spark is installed"):
-        launch.driver(DRIVER, jvm(payload=b"x"), dataclasses.replace(place, spark_home=""), "/d/app.jar", command)
+        launch.build_driver_launch(DRIVER, jvm(payload=b"x"), dataclasses.replace(place, spark_home=""), "/d/app.jar", command)
 
 
 # Homes
@@ -222,13 +224,13 @@ def test_driver_submitted_over_spark_rpc_uses_its_own_command(place: LaunchConte
 def test_spark_home_is_selected_by_minor_version(tmp_path: Path) -> None:
     new, old = spark_homes.spark_home(tmp_path / "a", "4.3"), spark_homes.spark_home(tmp_path / "b", "3.5")
     homes = Homes((new, old, tmp_path / "none"))
-    assert homes.lines() == ("4.3", "3.5") and homes.paths() == (new, old)
-    assert (homes.of(""), homes.of("4.3"), homes.of("3.5")) == (new, new, old)
+    assert homes.minor_versions() == ("4.3", "3.5") and homes.home_paths() == (new, old)
+    assert (homes.home_for_version(""), homes.home_for_version("4.3"), homes.home_for_version("3.5")) == (new, new, old)
     with pytest.raises(NoSuchSpark, match=r"no Spark 4\.0 .*installed: 4\.3, 3\.5"):
-        homes.of("4.0")
-    assert Homes(()).of("") is None and Homes(()).lines() == ()
+        homes.home_for_version("4.0")
+    assert Homes(()).home_for_version("") is None and Homes(()).minor_versions() == ()
     with pytest.raises(NoSuchSpark, match="installed: none"):
-        Homes(()).of("4.3")
+        Homes(()).home_for_version("4.3")
 
 
 def test_spark_home_symlink_is_resolved_once(tmp_path: Path) -> None:
@@ -239,76 +241,76 @@ def test_spark_home_symlink_is_resolved_once(tmp_path: Path) -> None:
     homes = Homes((link,))
     link.unlink()
     link.symlink_to(new)
-    assert (homes.first, homes.of("4.3"), homes.paths()) == (old, old, (old,))
+    assert (homes.first, homes.home_for_version("4.3"), homes.home_paths()) == (old, old, (old,))
 
 
 # Scratch directories
 
 
 def layout_of(tmp_path: Path, *executors: int) -> Layout:
-    layout = where(tmp_path / "work")
-    layout.make()
+    layout = find_layout(tmp_path / "work")
+    layout.create_directories()
     for number in executors:
-        layout.attempt(ProcessRef("executor", "app-1", number)).mkdir(parents=True)
+        layout.attempt_control_dir(ProcessRef("executor", "app-1", number)).mkdir(parents=True)
     return layout
 
 
 def test_directories_that_cannot_be_removed_are_remembered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    layout = where(tmp_path / "work")
-    (layout.runs / "app-1").mkdir(parents=True)
-    (made,) = scratch.make(layout, "app-1", [str(tmp_path / "disk")])
+    layout = find_layout(tmp_path / "work")
+    (layout.runs_dir / "app-1").mkdir(parents=True)
+    (made,) = scratch.ensure_directories(layout, "app-1", [str(tmp_path / "disk")])
 
     def read_only(*_: object) -> None:
         raise OSError(errno.EROFS, "Read-only file system")
 
     with monkeypatch.context() as patched:
         patched.setattr(Path, "rename", read_only)
-        scratch.remove(layout, "app-1")
-        assert Path(made).exists() and (layout.runs / "app-1" / scratch.RECORD).exists()
-    scratch.remove(layout, "app-1")
-    assert not Path(made).exists() and not (layout.runs / "app-1").exists()
+        scratch.remove_app_directories(layout, "app-1")
+        assert Path(made).exists() and (layout.runs_dir / "app-1" / scratch.RECORD).exists()
+    scratch.remove_app_directories(layout, "app-1")
+    assert not Path(made).exists() and not (layout.runs_dir / "app-1").exists()
 
 
 def test_executors_share_scratch_directories_until_the_application_finishes(tmp_path: Path) -> None:
     layout = layout_of(tmp_path, 0)
     (tmp_path / "file").touch()
-    made = scratch.make(layout, "app-1", (str(tmp_path / "fast"), str(tmp_path / "file"), str(tmp_path / "large")))
+    made = scratch.ensure_directories(layout, "app-1", (str(tmp_path / "fast"), str(tmp_path / "file"), str(tmp_path / "large")))
     assert [Path(path).parent.name for path in made] == ["fast", "large"]
     assert all(Path(path).stat().st_mode & 0o777 == 0o700 for path in made)
-    assert scratch.make(layout, "app-1", ("/elsewhere",)) == made
-    scratch.sweep(layout, ())
+    assert scratch.ensure_directories(layout, "app-1", ("/elsewhere",)) == made
+    scratch.remove_unused_directories(layout, ())
     assert all(Path(path).is_dir() for path in made)
-    scratch.over(layout, "app-1")
-    scratch.sweep(layout, {"app-1"})
-    assert scratch.is_over(layout, "app-1") and all(Path(path).is_dir() for path in made)
-    scratch.sweep(layout, ())
+    scratch.mark_application_finished(layout, "app-1")
+    scratch.remove_unused_directories(layout, {"app-1"})
+    assert scratch.is_application_finished(layout, "app-1") and all(Path(path).is_dir() for path in made)
+    scratch.remove_unused_directories(layout, ())
     assert not any(Path(path).exists() for path in made) and (tmp_path / "fast").is_dir()
-    assert not scratch.is_over(layout, "app-1")
+    assert not scratch.is_application_finished(layout, "app-1")
 
 
 def test_scratch_defaults_to_the_application_directory_and_is_removed_with_its_logs(tmp_path: Path) -> None:
     layout = layout_of(tmp_path, 0)
-    (made,) = scratch.make(layout, "app-1", ())
+    (made,) = scratch.ensure_directories(layout, "app-1", ())
     assert Path(made).parent == layout.root / "app-1"
-    layout.process("app-1", 0).mkdir()
-    assert clean(layout, (), 0.0, 1e12) == 1
-    scratch.sweep(layout, ())
-    assert not (layout.root / "app-1").exists() and list(layout.runs.iterdir()) == []
+    layout.process_work_dir("app-1", 0).mkdir()
+    assert remove_expired_directories(layout, (), 0.0, 1e12) == 1
+    scratch.remove_unused_directories(layout, ())
+    assert not (layout.root / "app-1").exists() and list(layout.runs_dir.iterdir()) == []
 
 
 def test_no_usable_scratch_root_raises(tmp_path: Path) -> None:
     layout = layout_of(tmp_path, 0)
     (tmp_path / "file").touch()
     with pytest.raises(OSError, match="file"):
-        scratch.make(layout, "app-1", (str(tmp_path / "file"),))
+        scratch.ensure_directories(layout, "app-1", (str(tmp_path / "file"),))
 
 
 def test_a_damaged_record_removes_nothing(tmp_path: Path) -> None:
     layout = layout_of(tmp_path)
     (tmp_path / "precious").mkdir()
-    (layout.runs / "app-1").mkdir()
+    (layout.runs_dir / "app-1").mkdir()
     for text in ("{", "[]", '{"directories": 1}', f'{{"directories": [1, "{tmp_path}/precious"]}}'):
-        (layout.runs / "app-1/local.json").write_text(text)
-        scratch.remove(layout, "app-1")
+        (layout.runs_dir / "app-1/local.json").write_text(text)
+        scratch.remove_app_directories(layout, "app-1")
         assert (tmp_path / "precious").is_dir()
-        (layout.runs / "app-1").mkdir(exist_ok=True)
+        (layout.runs_dir / "app-1").mkdir(exist_ok=True)

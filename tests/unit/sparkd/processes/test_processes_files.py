@@ -16,12 +16,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sparkd.core.values import Epoch, ProcessRef
-from sparkd.processes.control_dir import take, where
-from sparkd.processes.disk.retention import clean
-from sparkd.processes.files import Layout, Lock, State, WorkDirError, directory_name, load_state, save_state, write_private
+from sparkd.processes.control_dir import create_and_lock, find_layout
+from sparkd.processes.disk.retention import remove_expired_directories
+from sparkd.processes.files import Layout, Lock, State, WorkDirError, encode_directory_name, load_state, save_state, write_private_json
 from sparkd.processes.launching.fetch import FetchError, fetch
 from sparkd.processes.logs import read_log
-from sparkd.processes.service import job_of, unit_of
+from sparkd.processes.service import parse_systemd_job_type, parse_systemd_unit
 
 
 def got(resource: str, directory: Path, **bounds: float) -> Path:
@@ -165,38 +165,38 @@ def test_log_reads_are_size_limited_and_restricted_to_log_files(tmp_path: Path) 
 def test_any_id_maps_to_a_single_visible_directory_name(owner: str) -> None:
     with contextlib.suppress(UnicodeEncodeError):
         owner.encode()
-        name = directory_name(owner)
+        name = encode_directory_name(owner)
         assert name and "/" not in name and "\0" not in name and not name.startswith(".")
 
 
 def ended(layout: Layout, owner: str, number: int, age_s: float) -> Path:
     ref = ProcessRef("driver", owner, number)
-    directory, attempt = layout.process(owner, number), layout.attempt(ref)
+    directory, attempt = layout.process_work_dir(owner, number), layout.attempt_control_dir(ref)
     directory.mkdir(parents=True)
     (directory / "stdout").write_text("x")
-    write_private(attempt / "about.json", {})
+    write_private_json(attempt / "about.json", {})
     for path in (directory / "stdout", directory, *attempt.rglob("*"), attempt):
         os.utime(path, (time.time() - age_s,) * 2)
     return directory
 
 
 def test_cleanup_removes_only_old_directories_of_terminated_processes(tmp_path: Path) -> None:
-    layout = where(tmp_path)
-    layout.make()
+    layout = find_layout(tmp_path)
+    layout.create_directories()
     old, young = ended(layout, "driver-1", 1, 500), ended(layout, "driver-1", 2, 50)
     running = ended(layout, "driver-2", 1, 500)
     foreign = tmp_path / "somebody/1"
     foreign.mkdir(parents=True)
     os.utime(foreign, (0, 0))
-    assert clean(layout, [ProcessRef("driver", "driver-2", 1)], 100, time.time()) == 1
+    assert remove_expired_directories(layout, [ProcessRef("driver", "driver-2", 1)], 100, time.time()) == 1
     assert not old.exists() and young.exists() and running.exists() and foreign.exists()
-    assert clean(layout, [], 0, time.time() + 1) == 2
+    assert remove_expired_directories(layout, [], 0, time.time() + 1) == 2
     assert not young.parent.exists() and foreign.exists()
 
 
 def test_clean_up_follows_no_links(tmp_path: Path) -> None:
-    layout = where(tmp_path / "work")
-    layout.make()
+    layout = find_layout(tmp_path / "work")
+    layout.create_directories()
     precious = tmp_path / "precious"
     precious.mkdir()
     (precious / "file").touch()
@@ -204,29 +204,29 @@ def test_clean_up_follows_no_links(tmp_path: Path) -> None:
     (directory / "stdout").unlink()
     directory.rmdir()
     directory.symlink_to(precious)
-    clean(layout, [], 100, time.time())
+    remove_expired_directories(layout, [], 100, time.time())
     assert (precious / "file").exists()
 
 
 def test_work_directory_lock_is_exclusive(tmp_path: Path) -> None:
-    layout = where(tmp_path)
-    layout.make()
+    layout = find_layout(tmp_path)
+    layout.create_directories()
     lock = Lock(layout)
     with pytest.raises(WorkDirError, match=rf"another worker \(pid {os.getpid()}\) uses the work directory"):
         Lock(layout)
-    lock.release()
-    Lock(layout).release()
+    lock.release_lock()
+    Lock(layout).release_lock()
 
 
 def test_state_round_trips_and_a_corrupt_file_is_an_error(tmp_path: Path) -> None:
-    layout = where(tmp_path)
-    layout.make()
+    layout = find_layout(tmp_path)
+    layout.create_directories()
     assert load_state(layout) is None
     state = State("worker-1", Epoch("c", 1 << 40), 7000)
     save_state(layout, state)
     assert load_state(layout) == state
     for text in ("", "{", "[]", '{"worker_id": 5}', '{"worker_id": "w", "epoch": {"cluster_id": "c"}}'):
-        layout.state.write_text(text)
+        layout.state_file.write_text(text)
         with pytest.raises(WorkDirError, match="sparkd reset-worker --work-dir"):
             load_state(layout)
 
@@ -234,14 +234,14 @@ def test_state_round_trips_and_a_corrupt_file_is_an_error(tmp_path: Path) -> Non
 def test_uncreatable_work_directory_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(WorkDirError, match="cannot use the work directory"):
-        take(tmp_path / "file/work")
+        create_and_lock(tmp_path / "file/work")
 
 
 def test_systemd_unit_and_job_are_parsed() -> None:
     listed = "12 other.service restart waiting\n13 spark-worker.service restart running\n"
-    assert job_of("spark-worker.service", listed) == "restart"
-    assert job_of("spark-worker.service", listed.replace("restart running", "stop running")) == "stop"
-    assert job_of("spark-worker.service", "No jobs running.\n") == "none"
-    assert unit_of("0::/system.slice/spark-worker.service\n") == "spark-worker.service"
-    assert unit_of("0::/system.slice/spark-worker@a\\x2db.service/sub\n") == "spark-worker@a\\x2db.service"
-    assert unit_of("0::/user.slice/session-1.scope\n") == ""
+    assert parse_systemd_job_type("spark-worker.service", listed) == "restart"
+    assert parse_systemd_job_type("spark-worker.service", listed.replace("restart running", "stop running")) == "stop"
+    assert parse_systemd_job_type("spark-worker.service", "No jobs running.\n") == "none"
+    assert parse_systemd_unit("0::/system.slice/spark-worker.service\n") == "spark-worker.service"
+    assert parse_systemd_unit("0::/system.slice/spark-worker@a\\x2db.service/sub\n") == "spark-worker@a\\x2db.service"
+    assert parse_systemd_unit("0::/user.slice/session-1.scope\n") == ""

@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sparkd.processes import journal as module
-from sparkd.processes.journal import Contents, Journal, from_line, parse, to_line
+from sparkd.processes.journal import Contents, Journal, decode_line, encode_line, replay_journal
 
 
 def reopened(path: Path) -> Journal:
@@ -24,24 +24,24 @@ async def test_sequence_numbers_increase_across_restarts(tmp_path: Path) -> None
     journal = await filled(tmp_path / "j", 3)
     await journal.close()
     again = reopened(tmp_path / "j")
-    assert [entry.seq for entry in again.unacknowledged()] == [1, 2, 3]
-    assert (await again.entry(report(9))).seq == 4
+    assert [entry.seq for entry in again.unacknowledged_reports()] == [1, 2, 3]
+    assert (await again.append_report(report(9))).seq == 4
     assert again.contents.known[report(1).ref].wait_s == 2.0
     await again.close()
 
 
 async def test_acknowledged_entries_are_dropped_but_their_processes_are_kept(tmp_path: Path) -> None:
     journal = await filled(tmp_path / "j", 3)
-    journal.acknowledge(2)
-    assert [entry.seq for entry in journal.unacknowledged()] == [3]
+    journal.acknowledge_entries(2)
+    assert [entry.seq for entry in journal.unacknowledged_reports()] == [3]
     await journal.close()  # Closing writes the deferred acknowledgement.
     again = reopened(tmp_path / "j")
-    assert [entry.seq for entry in again.unacknowledged()] == [3]
+    assert [entry.seq for entry in again.unacknowledged_reports()] == [3]
     assert len(again.contents.known) == 3
     journal = again
-    journal.acknowledge(99)  # An acknowledgement is capped at the last written entry.
-    assert (await journal.entry(report(4))).seq == 4
-    assert [entry.seq for entry in journal.unacknowledged()] == [4]
+    journal.acknowledge_entries(99)  # An acknowledgement is capped at the last written entry.
+    assert (await journal.append_report(report(4))).seq == 4
+    assert [entry.seq for entry in journal.unacknowledged_reports()] == [4]
     await journal.close()
 
 
@@ -51,12 +51,12 @@ async def test_torn_last_line_is_truncated(tmp_path: Path, cut: int) -> None:
     raw = (tmp_path / "j").read_bytes()
     (tmp_path / "j").write_bytes(raw[:-cut])
     again = reopened(tmp_path / "j")
-    assert [entry.seq for entry in again.unacknowledged()] == [1, 2]
+    assert [entry.seq for entry in again.unacknowledged_reports()] == [1, 2]
     assert "torn" in again.problems[0]
-    await again.entry(report(7))
+    await again.append_report(report(7))
     await again.close()
     third = reopened(tmp_path / "j")
-    assert [entry.ref.owner for entry in third.unacknowledged()] == ["driver-0", "driver-1", "driver-7"]
+    assert [entry.ref.owner for entry in third.unacknowledged_reports()] == ["driver-0", "driver-1", "driver-7"]
     assert not third.problems
     await third.close()
 
@@ -67,7 +67,7 @@ async def test_corrupt_line_is_skipped_and_the_file_is_backed_up(tmp_path: Path)
     lines[1] = lines[1].replace(b"driver-1", b"driver-x")
     (tmp_path / "j").write_bytes(b"\n".join(lines))
     again = reopened(tmp_path / "j")
-    assert [entry.seq for entry in again.unacknowledged()] == [1, 3]
+    assert [entry.seq for entry in again.unacknowledged_reports()] == [1, 3]
     aside = list(tmp_path.glob("j.bad-*"))
     assert len(aside) == 1 and b"driver-x" in aside[0].read_bytes()
     assert "1 damaged" in again.problems[0]
@@ -79,21 +79,21 @@ async def test_corrupt_line_is_skipped_and_the_file_is_backed_up(tmp_path: Path)
 
 @given(st.binary(max_size=400), st.integers(0, 300))
 def test_parser_accepts_random_bytes(noise: bytes, at: int) -> None:
-    line = to_line({"k": "ack", "seq": 5})
+    line = encode_line({"k": "ack", "seq": 5})
     raw = line + noise[: at % 50] + b"\n" + noise + b"\n" + line
-    contents, good, _ = parse(raw)
+    contents, good, _ = replay_journal(raw)
     assert contents.acknowledged == 5 and good == len(raw)
 
 
 async def test_kill_requests_survive_a_crash(tmp_path: Path) -> None:
     journal = await filled(tmp_path / "j", 1)
-    await journal.end(report(0).ref, "killed by request")
-    await journal.end(report(5).ref, "not here yet")
+    await journal.append_kill_request(report(0).ref, "killed by request")
+    await journal.append_kill_request(report(5).ref, "not here yet")
     await journal.close()
     again = reopened(tmp_path / "j")
     assert again.contents.known[report(0).ref].end == "killed by request"
-    await again.entry(report(5))
-    await again.entry(report(0))
+    await again.append_report(report(5))
+    await again.append_report(report(0))
     assert again.contents.known[report(5).ref].end == "not here yet"
     assert again.contents.known[report(0).ref].end == "killed by request"
     await again.close()
@@ -102,11 +102,11 @@ async def test_kill_requests_survive_a_crash(tmp_path: Path) -> None:
 async def test_file_compaction_preserves_the_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "COMPACT_BYTES", 4096)
     journal = await filled(tmp_path / "j", 3)
-    await journal.end(report(1).ref, "why")
+    await journal.append_kill_request(report(1).ref, "why")
     for _ in range(100):
-        last = await journal.entry(report(2), wait_s=8.0)
-        journal.acknowledge(last.seq - 1)
-    await journal.entry(report(2, "FINISHED"))
+        last = await journal.append_report(report(2), wait_s=8.0)
+        journal.acknowledge_entries(last.seq - 1)
+    await journal.append_report(report(2, "FINISHED"))
     before = journal.contents
     assert (tmp_path / "j").stat().st_size < 6000
     await journal.close()
@@ -128,8 +128,8 @@ def test_compacted_records_replay_to_the_same_contents(steps: list[tuple[str, in
             "end": {"k": "end", "ref": ref, "why": "w"},
             "forget": {"k": "forget", "ref": ref},
         }
-        contents.apply(records[kind])
-    again, _, bad = parse(b"".join(map(to_line, contents.compacted())))
+        contents.apply_record(records[kind])
+    again, _, bad = replay_journal(b"".join(map(encode_line, contents.compacted_records())))
     assert not bad
     assert (again.known, again.entries, again.next_seq, again.intents) == (
         contents.known,
@@ -141,10 +141,10 @@ def test_compacted_records_replay_to_the_same_contents(steps: list[tuple[str, in
 
 async def test_lost_journal_is_renumbered_above_the_acknowledged_number(tmp_path: Path) -> None:
     journal = await filled(tmp_path / "j", 2)
-    await journal.renumber(50)
-    assert [(entry.seq, entry.ref.owner) for entry in journal.unacknowledged()] == [(51, "driver-0"), (52, "driver-1")]
-    await journal.renumber(50)
-    assert len(journal.unacknowledged()) == 2
+    await journal.renumber_entries(50)
+    assert [(entry.seq, entry.ref.owner) for entry in journal.unacknowledged_reports()] == [(51, "driver-0"), (52, "driver-1")]
+    await journal.renumber_entries(50)
+    assert len(journal.unacknowledged_reports()) == 2
     await journal.close()
 
 
@@ -160,13 +160,13 @@ async def test_a_full_disk_stores_nothing_and_recovers(tmp_path: Path, monkeypat
     journal = await filled(tmp_path / "j", 1)
     monkeypatch.setattr(os, "pwrite", full)
     with pytest.raises(OSError, match="No space left"):
-        await journal.entry(report(1))
+        await journal.append_report(report(1))
     monkeypatch.setattr(os, "pwrite", real)
-    stored = await journal.entry(report(2))
-    assert [entry.ref.owner for entry in journal.unacknowledged()] == ["driver-0", "driver-2"]
+    stored = await journal.append_report(report(2))
+    assert [entry.ref.owner for entry in journal.unacknowledged_reports()] == ["driver-0", "driver-2"]
     await journal.close()
     again = reopened(tmp_path / "j")
-    assert [entry.seq for entry in again.unacknowledged()] == [1, stored.seq] and not again.problems
+    assert [entry.seq for entry in again.unacknowledged_reports()] == [1, stored.seq] and not again.problems
     await again.close()
 
 
@@ -182,7 +182,7 @@ def test_concurrent_entries_share_writes(tmp_path: Path, monkeypatch: pytest.Mon
 
     async def history() -> None:
         journal = Journal(tmp_path / "j")
-        stored = await asyncio.gather(*(journal.entry(report(number)) for number in range(100)))
+        stored = await asyncio.gather(*(journal.append_report(report(number)) for number in range(100)))
         assert [entry.seq for entry in stored] == list(range(1, 101))
         await journal.close()
 
@@ -192,4 +192,4 @@ def test_concurrent_entries_share_writes(tmp_path: Path, monkeypatch: pytest.Mon
 
 def test_malformed_lines_are_treated_as_corrupt() -> None:
     for line in (b"", b"xx", b"zzzzzzzz {}", b"00000000 {}", b"00000000 " + b"x" * 300_000):
-        assert from_line(line) is None
+        assert decode_line(line) is None

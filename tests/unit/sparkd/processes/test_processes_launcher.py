@@ -43,13 +43,13 @@ async def started(tmp_path: Path, unit: Unit, script: str, **fields) -> Run:
     run = Run(tmp_path / "control")
     order = ShimSpec(["sh", "-c", script, "{{WORKER_URL}}"], PATH, tmp_path, 2**20, 1, 0.1, unit=unit)
     await run.start(order := dataclasses.replace(order, **fields))
-    assert run.order() == order
+    assert run.read_shim_spec() == order
     return run
 
 
 async def ended(run: Run):
     async with asyncio.timeout(DEADLINE_S):
-        return await run.find() or await run.wait()
+        return await run.read_exit_or_attach() or await run.wait_for_exit()
 
 
 @pytest.mark.parametrize(
@@ -60,14 +60,14 @@ def test_only_unprivileged_members_of_the_group_may_run_commands(monkeypatch, ui
     monkeypatch.setattr(grp, "getgrnam", lambda name: grp.struct_group((name, "x", 50, [])))
     monkeypatch.setattr(os, "getgrouplist", lambda *_: groups)
     with contextlib.nullcontext() if allowed else pytest.raises(ValueError, match="may not run jobs"):
-        assert real.job_account("alice", "jobs")[1] == groups
+        assert real.validate_job_account("alice", "jobs")[1] == groups
 
 
 def test_a_peer_other_than_the_worker_is_rejected():
     ours, theirs = socket.socketpair()
     other = next(entry.pw_name for entry in pwd.getpwall() if entry.pw_uid != os.geteuid())
     with ours, theirs, pytest.raises(real.HostError, match=f"only from the account {other}"):
-        real.receive(theirs, other)
+        real.receive_request(theirs, other)
 
 
 def served(directory: Path, patch: str) -> tuple[subprocess.Popen[bytes], shim.LauncherLink]:
@@ -76,23 +76,23 @@ def served(directory: Path, patch: str) -> tuple[subprocess.Popen[bytes], shim.L
 import os, pwd, signal, socket
 from sparkd.processes import launcher
 own = pwd.getpwuid(os.geteuid())
-launcher.job_account, launcher.become = lambda *_: (own, []), lambda *_: None
+launcher.validate_job_account, launcher.drop_privileges = lambda *_: (own, []), lambda *_: None
 {patch}
 listener = socket.socket(fileno=0)
-launcher.serve(listener.accept()[0], own.pw_name, "")
+launcher.serve_connection(listener.accept()[0], own.pw_name, "")
 """
     request = {**dataclasses.asdict(Unit("")), "argv": ["sleep", "600"], "environment": PATH, "directory": "/"}
     with socket.socket(socket.AF_UNIX) as listener, (directory / "output").open("wb") as output:
         listener.bind(address := f"\0{directory.name}-{os.getpid()}")
         listener.listen()
         process, link = subprocess.Popen([sys.executable, "-c", program], stdin=listener.fileno()), shim.LauncherLink(address)
-        link.start(request, [output.fileno()] * 2)
+        link.request_launch(request, [output.fileno()] * 2)
     return process, link
 
 
 def test_the_launcher_leaves_a_process_that_evades_its_signals_to_systemd(tmp_path):
-    process, link = served(tmp_path, "launcher.signal_all, launcher.KILL_ROUNDS = lambda _: None, 3")
-    (survivor,) = (pid for pid, _ in shim.descendants() if int(shim.stat_fields(pid)[1]) == process.pid)
+    process, link = served(tmp_path, "launcher.signal_descendants, launcher.KILL_ROUNDS = lambda _: None, 3")
+    (survivor,) = (pid for pid, _ in shim.list_descendants() if int(shim.read_proc_stat_fields(pid)[1]) == process.pid)
     try:
         link.socket.close()
         assert process.wait(DEADLINE_S) == 0
@@ -101,10 +101,10 @@ def test_the_launcher_leaves_a_process_that_evades_its_signals_to_systemd(tmp_pa
 
 
 def test_a_command_that_is_suspended_before_its_exec_does_not_delay_the_client(tmp_path):
-    process, link = served(tmp_path, "launcher.become = lambda *_: os.kill(os.getpid(), signal.SIGSTOP)")
+    process, link = served(tmp_path, "launcher.drop_privileges = lambda *_: os.kill(os.getpid(), signal.SIGSTOP)")
     with link.socket:
-        link.kill()
-        while link.receive():
+        link.kill_command()
+        while link.receive_responses():
             pass
     assert (process.wait(DEADLINE_S), link.state["code"]) == (0, -signal.SIGKILL)
 
@@ -115,11 +115,11 @@ def late(*_):
     launcher.select.select = real
     os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
     return [], [], []
-real, launcher.select.select, launcher.execute = launcher.select.select, late, lambda *_: os._exit(3)
+real, launcher.select.select, launcher.exec_command = launcher.select.select, late, lambda *_: os._exit(3)
 """
     process, link = served(tmp_path, patch)
     with link.socket:
-        while link.receive():
+        while link.receive_responses():
             pass
     assert (process.wait(DEADLINE_S), link.state["code"]) == (0, 3)
 
@@ -133,40 +133,40 @@ def test_a_reused_pid_and_its_children_are_not_signalled(monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(os, "listdir", lambda _: names)
         patch.setattr(os, "kill", lambda pid, _: signalled.append(pid))
-        patch.setattr(real, "parent_and_start", lambda pid: scanned.pop(pid, later[pid]))
-        real.signal_all(0)
+        patch.setattr(real, "parent_pid_and_start_time", lambda pid: scanned.pop(pid, later[pid]))
+        real.signal_descendants(0)
     assert signalled == [kept, orphan]
 
 
 def test_a_writer_outside_the_command_does_not_keep_the_shim_running(monkeypatch):
     supervisor, reads = shim.Shim({"unit": {"socket": ""}}, ""), iter([True] * 10_000)
     supervisor.link.open, supervisor.logs = False, {0: None}
-    monkeypatch.setattr(supervisor, "reap", lambda: None)
-    monkeypatch.setattr(supervisor, "copy", lambda _: next(reads, False))
+    monkeypatch.setattr(supervisor, "reap_children", lambda: None)
+    monkeypatch.setattr(supervisor, "copy_output_to_log", lambda _: next(reads, False))
     with supervisor.link.socket:
-        supervisor.loop(0)
+        supervisor.supervise_until_exit(0)
     assert next(reads, False)
 
 
 async def test_a_short_command_gets_private_files_and_leaves_no_process(launcher, tmp_path):
     unit = Unit(launcher.socket, "alice", files={"secret": "s3"})
     script = f"{DETACH}; cd {PRIVATE_DIRECTORY}; stat -c %a secret; cat secret; echo $USER > /dev/stderr; ls /proc/self/fd; exit 3"
-    assert await launcher_client.run(unit, ["sh", "-c", script], PATH, tmp_path) == (3, b"600\ns3alice\n0\n1\n2\n3\n")
+    assert await launcher_client.run_command(unit, ["sh", "-c", script], PATH, tmp_path) == (3, b"600\ns3alice\n0\n1\n2\n3\n")
     assert detached_is_gone(tmp_path)
 
 
 async def test_only_the_end_of_a_long_output_is_kept(launcher):
-    _, output = await launcher_client.run(Unit(launcher.socket), ["sh", "-c", "head -c 9000000 /dev/zero; echo end"], PATH, "/")
+    _, output = await launcher_client.run_command(Unit(launcher.socket), ["sh", "-c", "head -c 9000000 /dev/zero; echo end"], PATH, "/")
     assert len(output) == launcher_client.OUTPUT_BYTES and output.endswith(b"end\n")
 
 
 async def test_an_oversized_request_is_rejected(launcher):
     with pytest.raises(shim.LauncherError, match="longer than"):
-        await launcher_client.run(Unit(launcher.socket, files={"big": "x" * 2 * real.REQUEST_BYTES}), ["true"], PATH, "/")
+        await launcher_client.run_command(Unit(launcher.socket, files={"big": "x" * 2 * real.REQUEST_BYTES}), ["true"], PATH, "/")
 
 
 async def test_cancelling_kills_a_short_command(launcher, tmp_path):
-    task = asyncio.create_task(launcher_client.run(Unit(launcher.socket), ["sh", "-c", f"{DETACH}; sleep 600"], PATH, tmp_path))
+    task = asyncio.create_task(launcher_client.run_command(Unit(launcher.socket), ["sh", "-c", f"{DETACH}; sleep 600"], PATH, tmp_path))
     await until((tmp_path / "pid").exists)
     task.cancel()
     await until(lambda: detached_is_gone(tmp_path))
@@ -183,9 +183,9 @@ async def test_a_run_has_logs_a_worker_url_and_an_exit_code(launcher, tmp_path):
 async def test_an_adopted_run_gets_sigterm_and_then_sigkill(launcher, tmp_path, trap, timeout_s, code):
     script = f"trap '{trap}' TERM; {DETACH}; while :; do sleep 0.05; done"
     run = Run((await started(tmp_path, Unit(launcher.socket), script, terminate_timeout_s=timeout_s)).control)
-    assert await run.find() is None
+    assert await run.read_exit_or_attach() is None
     await until((tmp_path / "pid").exists)
-    await until(lambda: not orphan_scan._about_to_start(run.control, run.shim_pid))
+    await until(lambda: not orphan_scan._is_about_to_start(run.control, run.shim_pid))
     run.terminate()
     exit_ = await ended(run)
     assert (exit_.code, exit_.killed) == (code, True) and detached_is_gone(tmp_path)
@@ -193,7 +193,7 @@ async def test_an_adopted_run_gets_sigterm_and_then_sigkill(launcher, tmp_path, 
 
 async def test_the_unit_is_killed_with_its_shim(launcher, tmp_path):
     run = await started(tmp_path, Unit(launcher.socket), f"{DETACH}; sleep 600")
-    assert await run.find() is None
+    assert await run.read_exit_or_attach() is None
     await until((tmp_path / "pid").exists)
     run.kill()
     assert "was killed" in (await ended(run)).lost
@@ -239,7 +239,7 @@ def test_cgroup_v1_limits_memory_swap_and_cpu(tmp_path, monkeypatch):
     assert [size(job / f"memory.{name}") for name in ("limit_in_bytes", "memsw.limit_in_bytes", "swappiness")] == [64 << 20, 64 << 20, 0]
     assert size(tmp_path / "cpu/unit/cpu.shares") == 3 * 1024
     (job / "memory.stat").write_text("cache 400\nrss 20\nshmem 1\n")
-    assert real.usage(str(job)) == (21, None)
+    assert real.read_cgroup_usage(str(job)) == (21, None)
 
 
 @pytest.mark.parametrize(
@@ -249,17 +249,17 @@ def test_cgroup_v1_limits_memory_swap_and_cpu(tmp_path, monkeypatch):
 def test_an_oom_kill_is_attributed_to_the_limit_or_to_the_host(tmp_path, monkeypatch, version, notified, peak_mb, cause):
     imitate_cgroups(tmp_path, version, monkeypatch.setattr)
     limits = real.Limits(64, 1)
-    assert limits.oom() == ""
+    assert limits.oom_kill_cause() == ""
     if version == 2:
         Path(limits.job, "memory.peak").unlink()
-        assert limits.peak_mb() == 0
+        assert limits.peak_memory_mb() == 0
         Path(limits.job, "memory.events").write_text(f"oom {notified:d}\noom_kill 1\n")
         Path(limits.job, "memory.peak").write_text(str(peak_mb << 20))
     else:
         Path(limits.job, "memory.oom_control").write_text("oom_kill 1\n")
         Path(limits.job, "memory.max_usage_in_bytes").write_text(str(peak_mb << 20))
         os.eventfd_write(int(Path(limits.job, "cgroup.event_control").read_text().split()[0]), notified)
-    assert (limits.oom(), limits.peak_mb()) == (cause, peak_mb)
+    assert (limits.oom_kill_cause(), limits.peak_memory_mb()) == (cause, peak_mb)
 
 
 @pytest.mark.parametrize(("version", "limit"), [(1, "memory/unit/job/memory.limit_in_bytes"), (2, "unit/job/memory.max")])
@@ -267,7 +267,7 @@ async def test_a_command_starts_in_a_cgroup_with_the_requested_limit(version, li
     with serving(version, umask=0o077) as launcher:
         file = Path(launcher.socket).parent / limit
         unit = Unit(launcher.socket, "61001" if os.geteuid() == 0 else "", 1, 64)
-        _, pid = await launcher_client.run(unit, ["sh", "-c", "printf $$"], PATH, "/")
+        _, pid = await launcher_client.run_command(unit, ["sh", "-c", "printf $$"], PATH, "/")
         assert (file.with_name("cgroup.procs").read_bytes(), size(file)) == (pid, 64 << 20)
         assert file.parent.stat().st_mode & 0o007 == 0o005, "the worker reads the usage, and a job must not change its limit"
 
@@ -276,7 +276,7 @@ async def test_the_cpu_weight_is_restored_after_a_reload_of_systemd():
     # The exit of an orphan wakes the launcher.
     script = "echo 100 > cpu.weight; until grep -qx 300 cpu.weight; do (true &); sleep 0.05; done"
     with serving(2) as launcher:
-        command = launcher_client.run(Unit(launcher.socket, "", 3, 64), ["sh", "-c", script], PATH, launcher.cgroup("unit"))
+        command = launcher_client.run_command(Unit(launcher.socket, "", 3, 64), ["sh", "-c", script], PATH, launcher.cgroup("unit"))
         assert await asyncio.wait_for(command, DEADLINE_S) == (0, b"")
 
 
@@ -284,7 +284,7 @@ async def test_a_command_does_not_start_if_its_limit_cannot_be_set():
     with serving(2) as launcher:
         (launcher.cgroup("unit") / "job").mkdir(parents=True)
         with pytest.raises(shim.LauncherError, match="cannot enforce limits") as caught:
-            await launcher_client.run(Unit(launcher.socket, "", 1, 64), ["true"], PATH, "/")
+            await launcher_client.run_command(Unit(launcher.socket, "", 1, 64), ["true"], PATH, "/")
     assert caught.value.host
 
 
@@ -292,7 +292,7 @@ async def test_a_command_does_not_start_if_its_limit_cannot_be_set():
 async def test_a_command_has_only_the_ids_of_its_account_and_the_umask_of_the_unit():
     with serving(umask=0o027) as launcher:
         argv = ["grep", "-E", "^(Umask|Uid|Gid|Groups):", "/proc/self/status"]
-        _, output = await launcher_client.run(Unit(launcher.socket, "61001"), argv, PATH, "/")
+        _, output = await launcher_client.run_command(Unit(launcher.socket, "61001"), argv, PATH, "/")
     status = {name: set(values) for name, *values in map(str.split, output.decode().splitlines())}
     assert status == {"Umask:": {"0027"}, "Uid:": {"61001"}, "Gid:": {"61001"}, "Groups:": {"61001", str(JOBS_GID)}}
 
@@ -301,7 +301,7 @@ async def test_the_paths_of_a_request_are_opened_without_privileges(launcher, ot
     (closed := other_users.directory / "closed").mkdir(0o700)
     for files, directory in (({"../outside": ""}, "/"), ({}, closed)):
         with pytest.raises(shim.LauncherError, match="Permission denied"):
-            await launcher_client.run(Unit(launcher.socket, "61001", files=files), ["true"], PATH, directory)
+            await launcher_client.run_command(Unit(launcher.socket, "61001", files=files), ["true"], PATH, directory)
 
 
 async def test_a_job_continues_if_systemd_withdraws_the_controllers(tmp_path):

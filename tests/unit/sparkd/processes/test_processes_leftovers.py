@@ -23,21 +23,23 @@ DRIVER = ProcessRef("driver", "driver-1", 1)
 
 
 def files(directory):
-    return {str(path.relative_to(directory)) for path, _ in trees.entries(directory) if path.is_file() and path.name[0] != "."}
+    return {str(path.relative_to(directory)) for path, _ in trees.walk_tree(directory) if path.is_file() and path.name[0] != "."}
 
 
 @pytest.fixture
 def layout(tmp_path):
     layout = Layout(tmp_path / "work", tmp_path / "control")
-    layout.attempt(DRIVER).mkdir(parents=True)
+    layout.attempt_control_dir(DRIVER).mkdir(parents=True)
     return layout
 
 
 @pytest.fixture
 def job(layout):
-    root = tree(layout.process("driver-1", 1) / "job", dict.fromkeys(("main.py", "lib/a.py", "data/input", "data/state"), "uploaded"))
+    root = tree(
+        layout.process_work_dir("driver-1", 1) / "job", dict.fromkeys(("main.py", "lib/a.py", "data/input", "data/state"), "uploaded")
+    )
     tree(root, {"data/input": "x" * (staged_files.SMALL_BYTES + 1)})
-    job_files.record_staged(root.parent, root)
+    job_files.record_staged_files(root.parent, root)
     return root
 
 
@@ -47,7 +49,7 @@ def test_a_driver_keeps_its_changes_and_their_listing(job):
     for _ in range(2):
         staged_files.remove("driver", str(job.parent))
         assert files(job) == {"data/state", "out/result"} and not (job / "lib").exists()
-        assert job_files.changes(job.parent) == {"new": ["out/result"], "changed": ["data/state", "main.py"], "more": False}
+        assert job_files.summarize_changes(job.parent) == {"new": ["out/result"], "changed": ["data/state", "main.py"], "more": False}
 
 
 @pytest.mark.parametrize(("written", "outputs"), [({"data/part-0": "row"}, ()), ({}, ("data",))])
@@ -85,17 +87,17 @@ def test_a_client_detects_a_directory_that_has_lost_files(job, tmp_path, monkeyp
     monkeypatch.setattr(staged_files, "_delete_bytecode", Mock(side_effect=interruption))
     with contextlib.suppress(InterruptedError):
         staged_files.remove("driver", str(job.parent))
-    assert job_files.changes(job.parent)["new"] == []
+    assert job_files.summarize_changes(job.parent)["new"] == []
     response, skipped = io.BytesIO(), []
-    job_files.respond(response, str(job.parent), "data")
-    fetching.extract(io.BytesIO(response.getvalue().partition(b"\n")[2]), tmp_path / "copy", skipped.append)
+    job_files.write_listing_or_archive(response, str(job.parent), "data")
+    fetching.extract_archive(io.BytesIO(response.getvalue().partition(b"\n")[2]), tmp_path / "copy", skipped.append)
     assert skipped == [staged_files.INCOMPLETE] and files(tmp_path / "copy") == {"state"}
 
 
 @pytest.mark.parametrize("kind", ["driver", "executor", "unstarted"])
 @pytest.mark.parametrize("name", ["job", "job/data"])
 def test_no_link_is_followed(job, tmp_path, kind, name):
-    staged_files.record_fetched(job, [job / "data/input"])
+    staged_files.record_fetched_files(job, [job / "data/input"])
     outside = (job.parent / name).rename(tmp_path / "outside")
     before = files(outside)
     for link in (name, staged_files.PACKAGES):
@@ -107,34 +109,34 @@ def test_no_link_is_followed(job, tmp_path, kind, name):
 def test_a_directory_with_a_mount_is_cleaned_only_after_the_unmount(layout, job, tmp_path, monkeypatch):
     monkeypatch.setattr(trees, "MOUNTS", tmp_path / "mounts")
     trees.MOUNTS.write_text(f"/dev/sda {job}/data ext4 rw 0 0\n")
-    staged_files_sweep.sweep(layout, lambda _: True, "")
-    assert retention.clean(layout, (), 0, time.time() + 60) == 0 and (job / "data/input").exists()
+    staged_files_sweep.clean_up_terminated_processes(layout, lambda _: True, "")
+    assert retention.remove_expired_directories(layout, (), 0, time.time() + 60) == 0 and (job / "data/input").exists()
     trees.MOUNTS.write_text("")
-    staged_files_sweep.sweep(layout, lambda _: True, "")
+    staged_files_sweep.clean_up_terminated_processes(layout, lambda _: True, "")
     assert not files(job)
 
 
 def test_the_cleanup_does_not_change_the_retention_time(layout, job):
-    for path in (job.parent, layout.attempt(DRIVER)):
+    for path in (job.parent, layout.attempt_control_dir(DRIVER)):
         os.utime(path, (1000, 1000))
-    staged_files_sweep.sweep(layout, lambda _: True, "")
+    staged_files_sweep.clean_up_terminated_processes(layout, lambda _: True, "")
     assert not files(job)
-    assert [retention.clean(layout, (), 60, now_s) for now_s in (1059, 1060)] == [0, 1]
+    assert [retention.remove_expired_directories(layout, (), 60, now_s) for now_s in (1059, 1060)] == [0, 1]
 
 
 @pytest.mark.parametrize(("control", "kept"), [(["about.json"], False), (["about.json", "1-1/exit.json"], True), ([], True)])
 def test_unrecorded_files_are_deleted_only_if_the_driver_never_started(layout, control, kept):
-    logs = tree(layout.process("driver-1", 1), {"job/file": ""})
-    tree(layout.attempt(DRIVER), dict.fromkeys(control, "{}"))
-    staged_files_sweep.reclaim(layout, DRIVER, "")
+    logs = tree(layout.process_work_dir("driver-1", 1), {"job/file": ""})
+    tree(layout.attempt_control_dir(DRIVER), dict.fromkeys(control, "{}"))
+    staged_files_sweep.clean_up_terminated_process(layout, DRIVER, "")
     assert (logs / "job/file").exists() == kept
 
 
 @pytest.mark.parametrize(("run", "stdout", "kept"), [("1-1", "", False), ("1-1", "output", True), ("2-1", "", True)])
 def test_a_run_that_never_started_keeps_the_files_of_an_earlier_run(layout, run, stdout, kept):
-    logs = tree(layout.process("driver-1", 1), {"job/file": "", "stdout": stdout})
-    tree(layout.attempt(DRIVER), {"about.json": "{}", f"{run}/exit.json": '{"error_code": "never_started"}'})
-    staged_files_sweep.reclaim(layout, DRIVER, "")
+    logs = tree(layout.process_work_dir("driver-1", 1), {"job/file": "", "stdout": stdout})
+    tree(layout.attempt_control_dir(DRIVER), {"about.json": "{}", f"{run}/exit.json": '{"error_code": "never_started"}'})
+    staged_files_sweep.clean_up_terminated_process(layout, DRIVER, "")
     assert (logs / "job/file").exists() == kept
 
 
@@ -146,14 +148,14 @@ async def test_an_attempt_that_runs_again_starts_in_a_new_directory(job):
         tree(target.parent, {target.name: ""})
 
     upload = Upload(kind="file", name="main.py", sha256="0" * 64, size=0)
-    await staging.place_uploads(DriverDescription("python", uploads=(upload,)), job.parent, get, {})
+    await staging.stage_uploads(DriverDescription("python", uploads=(upload,)), job.parent, get, {})
     assert files(job) == {"main.py"} and list(job.parent.glob("job.*/result"))
 
 
 def test_an_executor_keeps_the_files_of_its_tasks(tmp_path):
     fetched = ["a.jar", "env/lib/a", "env/changed", "__project__/main.py"]
     tree(tmp_path, dict.fromkeys(fetched, "fetched"))
-    staged_files.record_fetched(tmp_path, [tmp_path / name for name in fetched])
+    staged_files.record_fetched_files(tmp_path, [tmp_path / name for name in fetched])
     written = {"env/changed": "by a task", "__project__/new": "", "stdout": ""}
     tree(tmp_path, written | {"__packages__/a.py": "", f"{UUID}/__packages__/a.py": ""})
     for _ in range(2):
@@ -176,10 +178,10 @@ def rewrite_invisibly(path):
 
 def test_an_executor_keeps_a_fetched_file_that_a_task_rewrote_before_a_later_download(tmp_path):
     tree(tmp_path, {"rewritten": "fetched", "unchanged": "fetched"})
-    staged_files.record_fetched(tmp_path, [tmp_path / "rewritten", tmp_path / "unchanged"])
+    staged_files.record_fetched_files(tmp_path, [tmp_path / "rewritten", tmp_path / "unchanged"])
     rewrite_invisibly(tmp_path / "rewritten")
     tree(tmp_path, {"later": "fetched"})
-    staged_files.record_fetched(tmp_path, [tmp_path / "later"])
+    staged_files.record_fetched_files(tmp_path, [tmp_path / "later"])
     staged_files.remove("executor", str(tmp_path))
     assert files(tmp_path) == {"rewritten"}
 
@@ -195,11 +197,11 @@ def test_an_executor_of_release_0_6_0_loses_only_its_unchanged_downloads(tmp_pat
 
 def test_a_staged_file_that_a_driver_rewrote_is_listed_as_changed(tmp_path):
     job = tree(tmp_path / "job", {"a/rewritten": "staged", "b/unchanged": "staged"})
-    job_files.record_staged(tmp_path, job)
+    job_files.record_staged_files(tmp_path, job)
     rewrite_invisibly(job / "a/rewritten")
-    assert job_files.all_changes(tmp_path) == ([], ["a/rewritten"])
+    assert job_files.list_all_changes(tmp_path) == ([], ["a/rewritten"])
     staged_files.remove("driver", str(tmp_path))
-    assert job_files.all_changes(tmp_path) == ([], ["a/rewritten"])
+    assert job_files.list_all_changes(tmp_path) == ([], ["a/rewritten"])
     assert files(job) == {"a/rewritten"}
 
 
@@ -247,11 +249,11 @@ def test_an_executor_can_name_only_the_scratch_of_its_application(tmp_path):
 )
 def test_a_driver_gets_its_own_scratch_unless_it_names_another_directory(submitted, expected):
     description = DriverDescription("jvm", **submitted)
-    assert driver_scratch.select(description, None, LaunchContext("w1"), ("/a", "/b"), ("/a/own", "/b/own")) == expected
+    assert driver_scratch.select_local_dirs(description, None, LaunchContext("w1"), ("/a", "/b"), ("/a/own", "/b/own")) == expected
 
 
 @pytest.mark.parametrize(("environment", "expected"), [({}, "/a/own"), ({"SPARK_LOCAL_DIRS": "/d"}, "/d")])
 def test_the_variable_of_the_worker_overrides_only_the_property(environment, expected):
     description = DriverDescription("jvm", properties={"spark.local.dir": "/Users/ada/tmp"}, environment=environment)
     place = LaunchContext("w1", environment={"SPARK_LOCAL_DIRS": "/a"})
-    assert driver_scratch.select(description, None, place, ("/a",), ("/a/own",)) == expected
+    assert driver_scratch.select_local_dirs(description, None, place, ("/a",), ("/a/own",)) == expected

@@ -8,13 +8,13 @@ from pathlib import Path
 import pytest
 
 from sparkd.processes import shim
-from sparkd.processes.logs import read_output
+from sparkd.processes.logs import read_log_at_absolute_offset
 
 OUTPUT = b"".join(b"%04d " % number for number in range(200))
 
 
 def assert_intact(directory: Path, keep: int, written: int) -> None:
-    found = read_output(directory, "stdout", keep, 0, 10_000)
+    found = read_log_at_absolute_offset(directory, "stdout", keep, 0, 10_000)
     assert (found.text, found.end, found.total) == (OUTPUT[found.begin : written], written, written)
 
 
@@ -23,12 +23,12 @@ def test_offsets_survive_rotation_and_restarts_of_the_process(tmp_path: Path, ke
     for run in range(0, len(OUTPUT), 250):
         log = shim.Log(str(tmp_path / "stdout"), 40, keep)
         for begin in range(run, run + 250, 25):
-            log.write(OUTPUT[begin : begin + 25])
+            log.append_to_log(OUTPUT[begin : begin + 25])
             assert_intact(tmp_path, keep, begin + 25)
         os.close(log.fd)
-    assert read_output(tmp_path, "stdout", keep, 0, 1).begin == len(OUTPUT) - 40 * (keep + 1)
-    assert read_output(tmp_path, "stdout", keep, 990, 5).text == OUTPUT[990:995]
-    assert read_output(tmp_path, "stdout", keep, None, 7).text == OUTPUT[-7:]
+    assert read_log_at_absolute_offset(tmp_path, "stdout", keep, 0, 1).begin == len(OUTPUT) - 40 * (keep + 1)
+    assert read_log_at_absolute_offset(tmp_path, "stdout", keep, 990, 5).text == OUTPUT[990:995]
+    assert read_log_at_absolute_offset(tmp_path, "stdout", keep, None, 7).text == OUTPUT[-7:]
 
 
 def test_a_read_between_the_steps_of_a_rotation_is_correct(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -36,12 +36,12 @@ def test_a_read_between_the_steps_of_a_rotation_is_correct(tmp_path: Path, monke
 
     def rename_and_read(source: str, target: str) -> None:
         rename(source, target)
-        totals.add(total := read_output(tmp_path, "stdout", 2, None, 0).total)
+        totals.add(total := read_log_at_absolute_offset(tmp_path, "stdout", 2, None, 0).total)
         assert_intact(tmp_path, 2, total)
 
     monkeypatch.setattr(os, "rename", rename_and_read)
     log = shim.Log(str(tmp_path / "stdout"), 100, 2)
-    log.write(OUTPUT)
+    log.append_to_log(OUTPUT)
     os.close(log.fd)
     assert totals == set(range(100, 1000, 100))
 
@@ -49,13 +49,13 @@ def test_a_read_between_the_steps_of_a_rotation_is_correct(tmp_path: Path, monke
 @pytest.mark.parametrize("name", ["stdout", "stdout.1", "stdout.2"])
 def test_a_rotation_between_the_steps_of_a_read_is_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     log = shim.Log(str(tmp_path / "stdout"), 100, 2)
-    log.write(OUTPUT[:550])
+    log.append_to_log(OUTPUT[:550])
     open_file = os.open
 
     def rotate_and_open(path: str, *more: int) -> int:
         if Path(path).name == name:
             monkeypatch.undo()
-            log.write(OUTPUT[550:780])
+            log.append_to_log(OUTPUT[550:780])
         return open_file(path, *more)
 
     monkeypatch.setattr(os, "open", rotate_and_open)
@@ -65,12 +65,12 @@ def test_a_rotation_between_the_steps_of_a_read_is_detected(tmp_path: Path, monk
 
 def test_rotation_continues_if_the_anchor_cannot_be_written(tmp_path: Path) -> None:
     log = shim.Log(str(tmp_path / "stdout"), 100, 2)
-    log.write(OUTPUT[:450])
-    obstacle = Path(shim.anchor_path(log.path) + ".tmp")
+    log.append_to_log(OUTPUT[:450])
+    obstacle = Path(shim.log_anchor_path(log.path) + ".tmp")
     obstacle.mkdir()
-    log.write(OUTPUT[450:550])
+    log.append_to_log(OUTPUT[450:550])
     assert_intact(tmp_path, 2, 550)
     obstacle.rmdir()
-    log.write(OUTPUT[550:])
+    log.append_to_log(OUTPUT[550:])
     assert_intact(tmp_path, 2, 1000)
     os.close(log.fd)

@@ -29,7 +29,7 @@ from sparkd.rpc.spark import codec, frames
 from sparkd.rpc.spark import messages as sm
 from sparkd.rpc.spark.handshake import ServerHandshake, authenticate
 from sparkd.settings import ShuffleSettings, SparkAuth, WorkerSettings
-from sparkd.spark_peers.descriptions import describe
+from sparkd.spark_peers.descriptions import from_spark_driver_description
 
 AUTH = SparkAuth("the current secret", "ctr")
 CURRENT = {
@@ -66,11 +66,11 @@ def prepared(tmp_path: Path, process: ActiveProcess, auth: SparkAuth | None, def
     environment = {"SPARK_CONF_DIR": str(tmp_path)}
     settings = WorkerSettings("w", (("m", 7077),), spark_home=home, environment=environment, environment_is_whole=True, spark_auth=auth)
     layout = Layout(tmp_path / "work", tmp_path / "control")
-    layout.make()
-    layout.attempt(process.ref).mkdir(parents=True)
-    spec = asyncio.run(Preparer(settings, layout).order(process))
+    layout.create_directories()
+    layout.attempt_control_dir(process.ref).mkdir(parents=True)
+    spec = asyncio.run(Preparer(settings, layout).prepare_shim_spec(process))
     assert not any(AUTH.secret in word for word in spec.argv)
-    return spec, layout.attempt(process.ref)
+    return spec, layout.attempt_control_dir(process.ref)
 
 
 def jvm_properties(spec: ShimSpec) -> dict[str, str]:
@@ -86,14 +86,14 @@ def launched(tmp_path: Path, kind: str, submitted: dict[str, str], auth: SparkAu
     if kind == "rpc":
         sent = submission().driver_description
         sent = replace(sent, jar_url=str(program), command=replace(sent.command, java_opts=options))
-        description = describe(sent, "4.3", codec.encode(sm.RequestSubmitDriver(sent), LINES.newest))
+        description = from_spark_driver_description(sent, "4.3", codec.encode(sm.RequestSubmitDriver(sent), LINES.newest_version))
     elif kind == "jvm":
         description = DriverDescription("jvm", main_class="Main", properties=submitted, java_options=options)
     else:
         description = DriverDescription("python", resource=str(program), properties=submitted)
     spec, private = prepared(tmp_path, ActiveProcess(ProcessReport(DRIVER, "LAUNCHING", 1, 512), description), auth, defaults)
     assert kind == "python" or spec.authenticated == (auth is not None)
-    found = config_files.properties((private / "spark.properties").read_text()) if kind == "python" else jvm_properties(spec)
+    found = config_files.parse_properties((private / "spark.properties").read_text()) if kind == "python" else jvm_properties(spec)
     return {key: value for key, value in found.items() if key in CURRENT | HOST | STALE}
 
 
@@ -132,7 +132,7 @@ def test_a_raw_rest_submission_gets_the_hosts_ui_tls_and_port_ranges(tmp_path: P
         "environmentVariables": {"SPARK_CONF_DIR": "/laptop"},
         "sparkProperties": {"spark.app.name": "raw", "spark.driver.extraJavaOptions": "-Dspark.ssl.ui.enabled=false -Dspark.ui.port=1"},
     }
-    description = rest.describe(rest.Submission(body), FakeMaster(), {})
+    description = rest.to_driver_description(rest.Submission(body), FakeMaster(), {})
     host = HOST | {"spark.driver.port": "4200", "spark.blockManager.port": "4300", "spark.port.maxRetries": "31"}
     spec, _ = prepared(tmp_path, ActiveProcess(ProcessReport(DRIVER, "LAUNCHING", 1, 512), description), AUTH, host)
     assert (CURRENT | host).items() <= jvm_properties(spec).items()
@@ -141,7 +141,7 @@ def test_a_raw_rest_submission_gets_the_hosts_ui_tls_and_port_ranges(tmp_path: P
 def authenticating_executor() -> ActiveProcess:
     command = replace(BACKEND, java_opts=("-Dspark.authenticate=true",), environment={"_SPARK_AUTH_SECRET": ""})
     message = sm.RegisterApplication(replace(described(), command=command), sm.Ref("AppClient", sm.Address("d", 1)))
-    application = ApplicationDescription("a", payload=codec.encode(message, LINES.newest))
+    application = ApplicationDescription("a", payload=codec.encode(message, LINES.newest_version))
     return ActiveProcess(ProcessReport(EXECUTOR, "LAUNCHING", 1, 512), application=application)
 
 
@@ -159,7 +159,7 @@ async def test_the_shim_of_an_authenticating_process_refuses_connections(tmp_pat
     argv = ("/bin/sh", "-c", "echo $1 > url.tmp; mv url.tmp url; exec sleep 1000", "sh", "{{WORKER_URL}}")
     run = Run(tmp_path / "1-1")
     spec = ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, tmp_path, 1 << 20, 1, 1.0, worker_url=True, authenticated=True)
-    assert await run.start(spec) is None and await run.find() is None
+    assert await run.start(spec) is None and await run.read_exit_or_attach() is None
     try:
         await until((tmp_path / "url").exists)
         address = ("127.0.0.1", int((tmp_path / "url").read_text().rpartition(":")[2]))
@@ -169,7 +169,7 @@ async def test_the_shim_of_an_authenticating_process_refuses_connections(tmp_pat
             socket.create_server(address)
     finally:
         run.terminate()
-        assert (await run.wait()).killed
+        assert (await run.wait_for_exit()).killed
 
 
 def test_the_shuffle_service_is_queried_with_the_applications_id() -> None:
@@ -180,12 +180,12 @@ def test_the_shuffle_service_is_queried_with_the_applications_id() -> None:
         await authenticate(server, reader, writer, first)
         assert server.cipher is not None
         answer = b"\x0b\0\0\0\x01\0\0\0\x017" + b"\0\0\0\x01\0\0\0\x01" + b"\0\0\0\x01\0\0\0\x02/d"
-        writer.write(server.cipher.encrypt(frames.response_frame(1, answer)))
+        writer.write(server.cipher.encrypt(frames.encode_response_frame(1, answer)))
         writer.close()
 
     async def main() -> tuple[str, ...]:
         async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
-            return await shuffle_files.directories_of(server.sockets[0].getsockname()[1], "app-1", 7, AUTH)
+            return await shuffle_files.query_executor_directories(server.sockets[0].getsockname()[1], "app-1", 7, AUTH)
 
     assert asyncio.run(main()) == ("/d",)
 
@@ -196,12 +196,12 @@ def test_an_adopted_shuffle_service_is_replaced_after_a_rotation(tmp_path: Path,
     java.write_text("#!/bin/sh\nexec /bin/sleep 1000\n")
     java.chmod(0o755)
     layout = Layout(tmp_path / "work", tmp_path / "control")
-    layout.make()
+    layout.create_directories()
 
     async def not_listening(_: int) -> bool:
         return False
 
-    monkeypatch.setattr(shuffle_service, "is_listening", not_listening)
+    monkeypatch.setattr(shuffle_service, "is_service_listening", not_listening)
     monkeypatch.setattr(shuffle_service, "START_S", 0.0)
 
     async def main() -> list[int]:
@@ -209,14 +209,14 @@ def test_an_adopted_shuffle_service_is_replaced_after_a_rotation(tmp_path: Path,
         try:
             for auth in (SparkAuth("old"), SparkAuth("old"), AUTH):
                 service = ShuffleService(ShuffleSettings(auth=auth), layout)
-                await service.resume()
-                await service.ready(str(home), {"JAVA_HOME": str(tmp_path)}, ("/a",))
-                await service.leave()
-                runs.append(max(service._runs()))
+                await service.adopt_running_service()
+                await service.ensure_running(str(home), {"JAVA_HOME": str(tmp_path)}, ("/a",))
+                await service.stop_monitoring()
+                runs.append(max(service._list_run_numbers()))
         finally:
             await service.stop()
         return runs
 
     assert asyncio.run(main()) == [1, 1, 2]
-    spec = Run(layout.control / "shuffle" / "2").order()
+    spec = Run(layout.control / "shuffle" / "2").read_shim_spec()
     assert spec is not None and CURRENT.items() <= jvm_properties(spec).items() and AUTH.secret not in " ".join(spec.argv)

@@ -18,11 +18,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from polling import DEADLINE_S
 
-from sparkd.config.loader import load_worker
+from sparkd.config.loader import load_worker_settings
 from sparkd.localcluster.spec import free_ports
 from sparkd.processes import shuffle_service
 from sparkd.processes.disk import shuffle_files
-from sparkd.processes.disk.shuffle_files import clean_after, directories, remove_unserved
+from sparkd.processes.disk.shuffle_files import clean_up_after_executor, parse_directories_response, remove_unserved_files
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import java
 from sparkd.processes.runs import ShimSpec
@@ -60,14 +60,14 @@ def left(home: Path) -> set[str]:
 @pytest.mark.parametrize(("keep_rdds", "expected", "size"), [(False, KEPT, 15), (True, (*KEPT, "0d/rdd_3_1"), 10)])
 def test_only_served_files_are_kept(tmp_path: Path, keep_rdds: bool, expected: tuple[str, ...], size: int) -> None:
     home = executor_files(tmp_path)
-    assert remove_unserved([str(home)], [home.parent], keep_rdds) == size
+    assert remove_unserved_files([str(home)], [home.parent], keep_rdds) == size
     assert left(home) == set(expected)
 
 
 def test_cleanup_works_through_a_symlinked_scratch_directory(tmp_path: Path) -> None:
     home = executor_files(tmp_path / "disk")
     (tmp_path / "data").symlink_to(tmp_path / "disk")
-    assert remove_unserved([str(home)], [tmp_path / "data" / "executor-1"], False) == 15
+    assert remove_unserved_files([str(home)], [tmp_path / "data" / "executor-1"], False) == 15
     assert left(home) == set(KEPT)
 
 
@@ -76,7 +76,7 @@ def test_cleanup_skips_directories_outside_the_scratch_space(tmp_path: Path) -> 
     (tmp_path / "mine").mkdir()
     (tmp_path / "mine" / "link").symlink_to(home)
     for path in (home, tmp_path / "mine/../executor-1/blockmgr-1", tmp_path / "mine/link", tmp_path / "mine"):
-        assert remove_unserved([str(path)], [tmp_path / "mine"], False) == 0
+        assert remove_unserved_files([str(path)], [tmp_path / "mine"], False) == 0
     assert left(home) == {*KEPT, *LEFT}
 
 
@@ -86,23 +86,25 @@ def test_service_is_queried_for_executor_directories(tmp_path: Path) -> None:
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         parser = frames.Parser()
-        while (frame := parser.next()) is None:
+        while (frame := parser.next_frame()) is None:
             parser.feed(await reader.read(100))
         asked.append(frame.body)
         known = frame.body.endswith(b"\0\0\0\x017")
         writer.write(
-            frames.response_frame(frame.request_id, answer("7", [str(home)])) if known else frames.failure_frame(1, "not registered")
+            frames.encode_response_frame(frame.request_id, answer("7", [str(home)]))
+            if known
+            else frames.encode_failure_frame(1, "not registered")
         )
         writer.close()
 
     async def history() -> None:
         server = await asyncio.start_server(serve, "127.0.0.1", 0)
         port = server.sockets[0].getsockname()[1]
-        await clean_after(port, "app-1", 8, [home.parent], False)
+        await clean_up_after_executor(port, "app-1", 8, [home.parent], False)
         assert left(home) == {*KEPT, *LEFT}
-        await clean_after(port, "app-1", 7, [home.parent], False)
+        await clean_up_after_executor(port, "app-1", 7, [home.parent], False)
         server.close()
-        await clean_after(port, "app-1", 7, [home.parent], False)  # An unreachable service must not raise an error.
+        await clean_up_after_executor(port, "app-1", 7, [home.parent], False)  # An unreachable service must not raise an error.
 
     asyncio.run(history())
     assert left(home) == set(KEPT)
@@ -113,7 +115,7 @@ def test_service_is_queried_for_executor_directories(tmp_path: Path) -> None:
 def test_any_response_is_parsed_or_raises_value_error(data: bytes) -> None:
     for body in (data, b"\x0b" + data):
         try:
-            assert all(isinstance(path, str) for path in directories(body))
+            assert all(isinstance(path, str) for path in parse_directories_response(body))
         except ValueError as refusal:
             assert str(refusal)
 
@@ -127,27 +129,27 @@ def test_service_is_started_if_absent_and_stops_with_the_worker(tmp_path: Path, 
         built.update(command=command, memory=memory, environment=others[1])
         return [sys.executable, "-c", program, str(free)], {}
 
-    monkeypatch.setattr(java, "command_line", command_line)
+    monkeypatch.setattr(java, "build_command_line", command_line)
     monkeypatch.setattr(shuffle_service, "RESTART_DELAY_S", 0.1)
     layout = Layout(tmp_path / "work", tmp_path / "control")
-    layout.make()
+    layout.create_directories()
 
     async def history() -> None:
         first = ShuffleService(ShuffleSettings(free, properties=(("spark.shuffle.y", "2"),)), layout)
-        await first.resume()
+        await first.adopt_running_service()
         environment = {"SPARK_SHUFFLE_OPTS": "-Dspark.shuffle.x=1 -Xss1m", "SPARK_DAEMON_MEMORY": "300m", "PATH": "/usr/bin:/bin"}
-        await asyncio.gather(*(first.ready("/spark", environment, ("/a", "/b")) for _ in range(3)))
-        assert await shuffle_files.is_listening(free)
-        await first.leave()  # Simulate a worker restart.
+        await asyncio.gather(*(first.ensure_running("/spark", environment, ("/a", "/b")) for _ in range(3)))
+        assert await shuffle_files.is_service_listening(free)
+        await first.stop_monitoring()  # Simulate a worker restart.
         second = ShuffleService(ShuffleSettings(free), layout)
-        await second.resume()
-        assert await shuffle_files.is_listening(free)
+        await second.adopt_running_service()
+        assert await shuffle_files.is_service_listening(free)
         os.kill(json.loads((tmp_path / "control/shuffle/1/started.json").read_text())["pid"], signal.SIGKILL)
         async with asyncio.timeout(DEADLINE_S):  # An adopted service must also be restarted, because running executors need it.
-            while not (tmp_path / "control/shuffle/2/started.json").exists() or not await shuffle_files.is_listening(free):
+            while not (tmp_path / "control/shuffle/2/started.json").exists() or not await shuffle_files.is_service_listening(free):
                 await asyncio.sleep(0.05)
         await second.stop()
-        assert not await shuffle_files.is_listening(free)
+        assert not await shuffle_files.is_service_listening(free)
 
     asyncio.run(history())
     options = built["command"].java_opts  # type: ignore[attr-defined]
@@ -158,11 +160,11 @@ def test_service_is_started_if_absent_and_stops_with_the_worker(tmp_path: Path, 
 
 
 async def test_service_that_is_still_starting_stops_with_the_worker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(java, "command_line", lambda *_: (["/bin/sleep", "60"], {}))
+    monkeypatch.setattr(java, "build_command_line", lambda *_: (["/bin/sleep", "60"], {}))
     layout = Layout(tmp_path / "work", tmp_path / "control")
-    layout.make()
+    layout.create_directories()
     service = ShuffleService(ShuffleSettings(free_ports(1)[0]), layout)
-    starting = asyncio.create_task(service.ready("/spark", {"PATH": "/usr/bin:/bin"}, ("/a",)))
+    starting = asyncio.create_task(service.ensure_running("/spark", {"PATH": "/usr/bin:/bin"}, ("/a",)))
     started = tmp_path / "control/shuffle/1/started.json"
     while not started.exists():
         await asyncio.sleep(0.01)
@@ -180,7 +182,7 @@ def test_crash_looping_service_keeps_only_its_last_run_directories(tmp_path: Pat
         service = ShuffleService(ShuffleSettings(free_ports(1)[0]), layout)
         for _ in range(4):
             await service._start(ShimSpec(("/bin/true",), {}, home, 1000, 1, 1.0))
-        await service.leave()
+        await service.stop_monitoring()
 
     asyncio.run(history())
     assert sorted(path.name for path in home.glob("[0-9]*")) == ["3", "4"]
@@ -191,7 +193,7 @@ async def test_exited_service_is_not_restarted_twice(tmp_path: Path, monkeypatch
     started: list[object] = []
 
     class Ended:
-        async def wait(self) -> Exit:
+        async def wait_for_exit(self) -> Exit:
             return Exit(code=1)
 
     service: Any = ShuffleService(ShuffleSettings(free_ports(1)[0]), Layout(tmp_path / "work", tmp_path / "control"))
@@ -201,12 +203,12 @@ async def test_exited_service_is_not_restarted_twice(tmp_path: Path, monkeypatch
 
     service._start, service._order = start, "order"
     async with service._one_at_a_time:  # An executor launch starts the service at the same time.
-        again = asyncio.create_task(service._again(Ended()))
+        again = asyncio.create_task(service._restart_after_exit(Ended()))
         await asyncio.sleep(0.1)
         service._run = "its"
     await again
     assert started == []
-    await service._again(Ended())
+    await service._restart_after_exit(Ended())
     assert started == ["order"]
 
 
@@ -214,15 +216,15 @@ def test_externally_managed_service_is_not_started(tmp_path: Path, monkeypatch: 
     async def never(*_: object) -> bool:
         raise AssertionError("it looks")
 
-    monkeypatch.setattr(shuffle_service, "is_listening", never)
+    monkeypatch.setattr(shuffle_service, "is_service_listening", never)
     layout = Layout(tmp_path / "work", tmp_path / "control")
-    asyncio.run(ShuffleService(ShuffleSettings(7337, start=False), layout).ready("/spark", {}, ()))
+    asyncio.run(ShuffleService(ShuffleSettings(7337, start=False), layout).ensure_running("/spark", {}, ()))
 
 
 def test_service_receives_the_shuffle_properties_of_the_worker() -> None:
     reported = ("shuffle.service.enabled=true", "shuffle.service.index.cache.size=200m", "network.timeout=5s", "worker.timeout=30")
     text = " ".join(f"-Dspark.{option}" for option in reported)
-    found = load_worker([URL], {"SPARK_WORKER_OPTS": text}).shuffle
+    found = load_worker_settings([URL], {"SPARK_WORKER_OPTS": text}).shuffle
     assert found is not None and dict(found.properties) == {
         "spark.shuffle.service.enabled": "true",
         "spark.shuffle.service.index.cache.size": "200m",
@@ -233,7 +235,7 @@ def test_service_receives_the_shuffle_properties_of_the_worker() -> None:
 def test_settings_of_the_service() -> None:
     def given_as(**options: str) -> ShuffleSettings | None:
         text = " ".join(f"-Dspark.{name.replace('_', '.')}={value}" for name, value in options.items())
-        found = load_worker([URL], {"SPARK_WORKER_OPTS": text}).shuffle
+        found = load_worker_settings([URL], {"SPARK_WORKER_OPTS": text}).shuffle
         return found and dataclasses.replace(found, properties=())
 
     assert given_as() is None and given_as(shuffle_service_enabled="false") is None

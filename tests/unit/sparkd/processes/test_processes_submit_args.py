@@ -28,7 +28,7 @@ def start(tmp_path):
     place = launch.LaunchContext("h", environment=environment, private=str(private))
 
     def run(assigned, properties=SUBMITTED, builder=()):
-        plan = launch.driver(ProcessRef("driver", "d", 1), DriverDescription("python", properties=properties), place, "job.py")
+        plan = launch.build_driver_launch(ProcessRef("driver", "d", 1), DriverDescription("python", properties=properties), place, "job.py")
         for name, text in plan.files.items():
             (private / name).write_text(text)
         value = assigned.replace("ORIGINAL", plan.environment["PYSPARK_SUBMIT_ARGS"])
@@ -38,7 +38,7 @@ def start(tmp_path):
         )
         previous, option, path, *others = done.stdout.splitlines()
         assert (previous, option) == ("read", "--properties-file")
-        return files.properties(Path(path).read_text()), others
+        return files.parse_properties(Path(path).read_text()), others
 
     return run
 

@@ -55,7 +55,7 @@ async def shim(tmp_path: Path) -> AsyncIterator[tuple[Run, int]]:
     argv = ("/bin/sh", "-c", script, "sh", "{{WORKER_URL}}")
     run = Run(tmp_path / "1-1")
     assert await run.start(ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, tmp_path / "work", 1 << 20, 1, 1.0, worker_url=True)) is None
-    assert await run.find() is None
+    assert await run.read_exit_or_attach() is None
     try:
         await until((tmp_path / "work/url").exists)
         url = (tmp_path / "work/url").read_text().strip()
@@ -63,7 +63,7 @@ async def shim(tmp_path: Path) -> AsyncIterator[tuple[Run, int]]:
         yield run, int(url.rpartition(":")[2])
     finally:
         run.terminate()
-        await run.wait()
+        await run.wait_for_exit()
 
 
 async def test_endpoint_confirms_a_worker_while_the_command_runs(tmp_path: Path) -> None:
@@ -133,7 +133,7 @@ async def test_invalid_data_closes_only_the_offending_connection(tmp_path: Path)
 
 
 def test_malformed_frames_never_raise_or_leak_connections(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(verifier, "user_of", lambda _: os.getuid())  # Avoid reading /proc/net/tcp 300 times.
+    monkeypatch.setattr(verifier, "find_peer_uid", lambda _: os.getuid())  # Avoid reading /proc/net/tcp 300 times.
     chance = random.Random(4)  # noqa: S311 not used for security
     watched, poll = verifier.Verifier(), select.poll()
     poll.register(watched.listener, select.POLLIN)
@@ -147,7 +147,7 @@ def test_malformed_frames_never_raise_or_leak_connections(monkeypatch: pytest.Mo
             peer.sendall(data[: chance.randrange(len(data) + 1)])
         while poll.poll(0):
             for fd, _ in poll.poll(0):
-                watched.ready(fd, poll)
+                watched.handle_readable_socket(fd, poll)
         assert not watched.peers and not watched.unread and not watched.verified
     watched.listener.close()
 

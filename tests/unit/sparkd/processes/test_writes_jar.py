@@ -18,7 +18,7 @@ def test_the_daemons_accept_the_properties_of_both_jars_in_spark_defaults():
     sources = "".join(path.read_text() for path in ROOT.glob("jvm/*/sparkd/**/*.java"))
     names = set(re.findall(r'"(spark\.[\w.]+)"', sources))
     assert "spark.ha.separateStaging" in names
-    assert [name for name in names if name.startswith(keys.OURS) and keys.find(name) is None] == []
+    assert [name for name in names if name.startswith(keys.OURS) and keys.find_key(name) is None] == []
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ def test_the_daemons_accept_the_properties_of_both_jars_in_spark_defaults():
 def test_a_driver_gets_the_workers_jar_instead_of_the_submitters(on_worker, submitted, expected):
     context = launch.LaunchContext("w1", base={writes_jar.VARIABLE: on_worker} if on_worker else {})
     description = DriverDescription(kind="command", argv=("true",), environment={writes_jar.VARIABLE: submitted} if submitted else {})
-    plan = launch.driver(ProcessRef("driver", "driver-1", 1), description, context, "")
+    plan = launch.build_driver_launch(ProcessRef("driver", "driver-1", 1), description, context, "")
     assert plan.environment[writes_jar.VARIABLE].split(":") == [*expected, writes_jar.PATH]
 
 
@@ -61,7 +61,7 @@ def test_only_the_job_options_determine_the_variables_of_an_attempt(options, exp
     submitted = dict.fromkeys(REPEATABLE | RUNS_AGAIN | PATHS, "submitted")
     description = DriverDescription("command", argv=("true",), **options | {"environment": submitted | options.get("environment", {})})
     context = launch.LaunchContext("w1", driver_dir="/work/d/1", started_ms=1234)
-    environment = launch.driver(ProcessRef("driver", "d", 1), description, context, "").environment
+    environment = launch.build_driver_launch(ProcessRef("driver", "d", 1), description, context, "").environment
     assert {name: value for name, value in environment.items() if name in submitted} == expected | PATHS
 
 
@@ -97,5 +97,5 @@ def test_pyspark_3_gets_the_jars_extension_without_the_recommended_defaults(tmp_
     program = tmp_path / "job.py"
     program.write_text(f"from pyspark import *\nprint(SparkContext()._initialize_context(Conf({{'spark.sql.extensions': {own!r}}})))")
     description = DriverDescription("python", environment={"PYSPARK_PYTHON": sys.executable})
-    plan = launch.driver(ProcessRef("driver", "d", 1), description, launch.LaunchContext("w1"), str(program))
+    plan = launch.build_driver_launch(ProcessRef("driver", "d", 1), description, launch.LaunchContext("w1"), str(program))
     assert subprocess.check_output(plan.argv, env=plan.environment, text=True) == f"{expected}\n"

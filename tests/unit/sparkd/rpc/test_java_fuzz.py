@@ -13,7 +13,7 @@ import fuzz_rpc
 from fuzz_rpc import BrokenError, Fuzzer
 
 from sparkd.rpc.java.graph import StreamError
-from sparkd.rpc.java.writer import write
+from sparkd.rpc.java.writer import serialize
 
 
 def test_short_fuzz_run_passes() -> None:
@@ -37,7 +37,7 @@ def test_fuzzer_detects_a_crash(monkeypatch: pytest.MonkeyPatch, fault: Exceptio
     def failing(data: bytes) -> None:
         raise fault
 
-    monkeypatch.setattr(fuzz_rpc, "read", failing)
+    monkeypatch.setattr(fuzz_rpc, "deserialize", failing)
     with pytest.raises(BrokenError, match=r"input \d+ of seed 4"):
         for number in range(50):
             Fuzzer(4).run(number)
@@ -46,7 +46,7 @@ def test_fuzzer_detects_a_crash(monkeypatch: pytest.MonkeyPatch, fault: Exceptio
 def test_fuzzer_detects_a_round_trip_mismatch(monkeypatch: pytest.MonkeyPatch) -> None:
     fuzzer = Fuzzer(4)
     fuzzer.run(1)
-    monkeypatch.setattr(fuzz_rpc, "write", lambda node: write(None))
+    monkeypatch.setattr(fuzz_rpc, "serialize", lambda node: serialize(None))
     with pytest.raises(BrokenError, match="another graph"):
         for number in range(200):
             fuzzer.run(number)

@@ -14,7 +14,7 @@ from java_graphs import FIXTURES, MAGIC
 
 from sparkd.rpc.java import mutf
 from sparkd.rpc.java.graph import Block, JavaArray, JavaClass, Limits, StreamError
-from sparkd.rpc.java.reader import read
+from sparkd.rpc.java.reader import deserialize
 
 NULL, END, OBJECT, ARRAY, CLASS, ENUM = b"\x70", b"\x78", b"\x73", b"\x75", b"\x76", b"\x7e"
 STRING_TYPE = b"\x74" + struct.pack(">H", 18) + b"Ljava/lang/String;"
@@ -117,14 +117,14 @@ MALFORMED = [
 @pytest.mark.parametrize(("stream", "why"), [entry[1:] for entry in MALFORMED], ids=[entry[0] for entry in MALFORMED])
 def test_malformed_stream_is_rejected(stream: bytes, why: str) -> None:
     with pytest.raises(StreamError, match=r"^at byte \d+.*: .*" + re.escape(why.partition(": ")[2] or why)) as caught:
-        read(MAGIC + stream)
+        deserialize(MAGIC + stream)
     assert why in str(caught.value)
 
 
 @pytest.mark.parametrize("stream", [b"", b"\xac\xed\x00", b"\xac\xed\x00\x04p", b"GET / HTTP/1.1", b'{"json": 1}'])
 def test_missing_stream_header_is_rejected(stream: bytes) -> None:
     with pytest.raises(StreamError, match="at byte 0: not a Java serialization stream"):
-        read(stream)
+        deserialize(stream)
 
 
 @pytest.mark.parametrize("name", ["3.5.6/RegisterWorker", "4.0.1/RequestExecutors"])
@@ -132,21 +132,21 @@ def test_truncation_at_every_byte(name: str) -> None:
     whole = (FIXTURES / f"{name}.bin").read_bytes()
     for end in range(len(whole)):
         with pytest.raises(StreamError, match="at byte"):
-            read(whole[:end])
+            deserialize(whole[:end])
     with pytest.raises(StreamError, match=f"at byte {len(whole)}: 1 unexpected bytes after"):
-        read(whole + NULL)
+        deserialize(whole + NULL)
 
 
 def test_errors_contain_only_escaped_class_names() -> None:
     for name, flags in (("a\n\x1b[31m\u20ac" + "n" * 500, 2), ("a\u20ac" + "n" * 500, 0)):
         with pytest.raises(StreamError) as caught:
-            read(MAGIC + OBJECT + desc(name, flags=flags))
+            deserialize(MAGIC + OBJECT + desc(name, flags=flags))
         text = str(caught.value)
         assert text.isascii() and text.isprintable() and len(text) < 250
         assert r"\u20acnnn" in text
     secret = OBJECT + desc(fields=TEXT, count=1) + b"\x74" + utf("password")
     with pytest.raises(StreamError) as caught:
-        read(MAGIC + secret + b"!")
+        deserialize(MAGIC + secret + b"!")
     assert "password" not in str(caught.value)
 
 
@@ -154,33 +154,33 @@ def test_errors_contain_only_escaped_class_names() -> None:
 
 
 def test_unusual_valid_streams_are_accepted() -> None:
-    assert read(MAGIC + b"\x79\x79" + NULL) is None
-    assert read(MAGIC + b"\x7c" + struct.pack(">Q", 3) + b"abc") == "abc"
-    assert isinstance(read(MAGIC + CLASS + desc("int", flags=0)), JavaClass)
-    assert read(MAGIC + PROXY).interfaces == ("i.I",)
+    assert deserialize(MAGIC + b"\x79\x79" + NULL) is None
+    assert deserialize(MAGIC + b"\x7c" + struct.pack(">Q", 3) + b"abc") == "abc"
+    assert isinstance(deserialize(MAGIC + CLASS + desc("int", flags=0)), JavaClass)
+    assert deserialize(MAGIC + PROXY).interfaces == ("i.I",)
 
 
 def test_externalizable_data_belongs_to_the_most_derived_class() -> None:
     stream = OBJECT + desc(flags=12, after=END + desc("a.B", flags=12)) + b"\x77\x00\x77\x01a\x7a\0\0\0\x01b" + NULL + b"\x77\x00" + END
-    found = read(MAGIC + stream)
+    found = deserialize(MAGIC + stream)
     assert [data.annotations for data in found.data] == [[], [Block(b"ab"), None]]
 
 
 def test_class_annotations_may_contain_objects_and_self_references() -> None:
     inner = OBJECT + desc("a.I", fields=TEXT, count=1) + b"\x74" + utf("v")
     lower = desc(fields=INT, count=1, after=inner + b"\x77\x01z" + ref(0) + END + ref(1))
-    found = read(MAGIC + OBJECT + lower + ref(4) + b"\0\0\0\x07")
-    assert (found.get("s"), found.get("x")) == ("v", 7)
+    found = deserialize(MAGIC + OBJECT + lower + ref(4) + b"\0\0\0\x07")
+    assert (found.get_field("s"), found.get_field("x")) == ("v", 7)
     inside, block, itself = found.desc.annotations
     assert (inside.desc, block, itself) == (found.desc.superclass, Block(b"z"), found.desc)
 
 
 def test_floats_and_chars() -> None:
     stream = ARRAY + desc("[F") + struct.pack(">i3f", 3, 1.5, float("inf"), -0.0)
-    assert read(MAGIC + stream).values == [1.5, float("inf"), 0.0]
-    assert read(MAGIC + ARRAY + desc("[C") + b"\0\0\0\x02\xd8\x00\x00A").values == [0xD800, 65]
-    assert read(MAGIC + ARRAY + desc("[Z") + b"\0\0\0\x02\x02\x00").values == [True, False]
-    assert read(MAGIC + ARRAY + desc("[B") + b"\0\0\0\x02\xff\x00").values == b"\xff\x00"
+    assert deserialize(MAGIC + stream).values == [1.5, float("inf"), 0.0]
+    assert deserialize(MAGIC + ARRAY + desc("[C") + b"\0\0\0\x02\xd8\x00\x00A").values == [0xD800, 65]
+    assert deserialize(MAGIC + ARRAY + desc("[Z") + b"\0\0\0\x02\x02\x00").values == [True, False]
+    assert deserialize(MAGIC + ARRAY + desc("[B") + b"\0\0\0\x02\xff\x00").values == b"\xff\x00"
 
 
 @pytest.mark.parametrize(
@@ -246,7 +246,7 @@ def plain_cpu_s():
     """Return the CPU time needed to read a plain stream that is just under the element limit."""
     stream = MAGIC + objects(2) + (objects(95_000) + b"\x70" * 95_000) * 2
     began = time.thread_time()
-    read(stream, FEW)
+    deserialize(stream, FEW)
     return time.thread_time() - began
 
 
@@ -255,25 +255,25 @@ def test_resource_exhaustion_streams_are_rejected_quickly(make: Callable[[], byt
     stream = MAGIC + make()
     began = time.thread_time()
     with pytest.raises(StreamError, match=why):
-        read(stream, FEW)
+        deserialize(stream, FEW)
     assert time.thread_time() - began < 40 * plain_cpu_s  # Quadratic behavior would take minutes.
 
 
 def test_nested_a_million_deep() -> None:
     with pytest.raises(StreamError, match="nested deeper than 10000"):
-        read(MAGIC + objects(1) + (ARRAY + ref(0) + b"\0\0\0\x01") * 1_000_000)
+        deserialize(MAGIC + objects(1) + (ARRAY + ref(0) + b"\0\0\0\x01") * 1_000_000)
 
 
 def test_oversized_stream_is_rejected() -> None:
     with pytest.raises(StreamError, match="exceeds the limit of 10"):
-        read(MAGIC + NULL * 7, Limits(size=10))
+        deserialize(MAGIC + NULL * 7, Limits(size=10))
 
 
 def test_memory_is_a_small_multiple_of_the_stream() -> None:
     stream = MAGIC + objects(4_000) + (OBJECT + desc(fields=TEXT, count=1) + NULL) + (OBJECT + ref(2) + NULL) * 3_999
     tracemalloc.start()
     try:
-        found = read(stream)
+        found = deserialize(stream)
         assert isinstance(found, JavaArray)
         assert tracemalloc.get_traced_memory()[1] < 100 * len(stream)
     finally:
@@ -281,7 +281,7 @@ def test_memory_is_a_small_multiple_of_the_stream() -> None:
 
 
 def test_adjacent_blocks_are_merged() -> None:
-    found = read(MAGIC + OBJECT + desc(flags=3) + b"\x77\x01a" * 50_000 + END)
+    found = deserialize(MAGIC + OBJECT + desc(flags=3) + b"\x77\x01a" * 50_000 + END)
     assert found.data[0].annotations == [Block(b"a" * 50_000)]
 
 
@@ -290,6 +290,6 @@ def test_random_bytes_after_the_header() -> None:
     for _ in range(300):
         stream = MAGIC + random.choice((OBJECT, ARRAY, ENUM, CLASS, b"")) + random.randbytes(random.randint(0, 200))
         try:
-            read(stream)
+            deserialize(stream)
         except StreamError:
             continue

@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from java_graphs import FIXTURES, difference, random_graph, recorded
 
 from sparkd.rpc.java.graph import Block, ClassData, ClassDesc, Field, JavaArray, JavaObject, Limits
-from sparkd.rpc.java.reader import read
-from sparkd.rpc.java.writer import write
+from sparkd.rpc.java.reader import deserialize
+from sparkd.rpc.java.writer import serialize
 
 #: These recordings contain equal but distinct strings, which Java writes twice and our writer writes once (see java/writer.py).
 EQUAL_STRINGS = {"RegisterApplication", "RegisterWorker"}
@@ -32,10 +32,10 @@ def test_recorded_messages_exist() -> None:
 @pytest.mark.parametrize("path", recorded(), ids=named)
 def test_recorded_messages_round_trip(path: Path) -> None:
     stream = path.read_bytes()
-    graph = read(stream)
-    written = write(graph)
-    assert difference(graph, read(written)) is None
-    assert written == write(read(written))
+    graph = deserialize(stream)
+    written = serialize(graph)
+    assert difference(graph, deserialize(written)) is None
+    assert written == serialize(deserialize(written))
     assert written == stream or len(written) < len(stream)
     if path.parent.name in ("3.5.6", "4.0.1"):
         assert (written == stream) == (path.stem not in EQUAL_STRINGS)
@@ -46,24 +46,24 @@ def test_scala_collections_round_trip_unchanged(path: Path) -> None:
     """These classes define writeObject, so they exercise blocks, elements and end markers."""
     streams = {name: base64.b64decode(raw) for name, raw in json.loads(path.read_text()).items()}
     assert len(streams) > 40
-    assert [name for name, stream in streams.items() if write(read(stream)) != stream] == []
+    assert [name for name, stream in streams.items() if serialize(deserialize(stream)) != stream] == []
 
 
 @settings(deadline=None, max_examples=150)
 @given(st.randoms(use_true_random=False), st.integers(1, 30))
 def test_random_graphs_round_trip(random: Random, nodes: int) -> None:
     graph = random_graph(random, nodes)
-    written = write(graph)
-    again = read(written)
+    written = serialize(graph)
+    again = deserialize(written)
     assert difference(graph, again) is None
-    assert write(again) == written
+    assert serialize(again) == written
 
 
 def test_shared_nodes_stay_shared() -> None:
     desc = ClassDesc("a.Pair", 1, 2, (Field("L", "one", "Ljava/lang/Object;"), Field("L", "two", "Ljava/lang/Object;")))
-    pair = read(write(_pair(desc)))
-    assert pair.get("one") is pair.get("two") is not pair
-    assert pair.get("one").get("one") is pair
+    pair = deserialize(serialize(_pair(desc)))
+    assert pair.get_field("one") is pair.get_field("two") is not pair
+    assert pair.get_field("one").get_field("one") is pair
 
 
 def _pair(desc: ClassDesc) -> JavaObject:
@@ -78,8 +78,8 @@ def test_deep_graphs_do_not_hit_the_recursion_limit() -> None:
     graph = JavaArray(desc, [])
     for _ in range(30_000):
         graph = JavaArray(desc, [graph])
-    stream = write(graph)
-    assert difference(graph, read(stream, Limits(depth=40_000))) is None
+    stream = serialize(graph)
+    assert difference(graph, deserialize(stream, Limits(depth=40_000))) is None
 
 
 @pytest.mark.parametrize(
@@ -97,7 +97,7 @@ def test_deep_graphs_do_not_hit_the_recursion_limit() -> None:
 def test_graph_comparison_detects_differences(change: object) -> None:
     """The tests above depend on this helper."""
     stream = (FIXTURES / "3.5.6" / "RegisterApplication.bin").read_bytes()
-    one, other = read(stream), read(stream)
+    one, other = deserialize(stream), deserialize(stream)
     assert difference(one, other) is None
     change(other)  # type: ignore[operator]
     assert difference(one, other) is not None

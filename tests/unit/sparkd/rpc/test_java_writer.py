@@ -18,8 +18,8 @@ from sparkd.rpc.java.graph import (
     JavaObject,
     StreamError,
 )
-from sparkd.rpc.java.reader import read
-from sparkd.rpc.java.writer import write
+from sparkd.rpc.java.reader import deserialize
+from sparkd.rpc.java.writer import serialize
 
 OBJECT = "Ljava/lang/Object;"
 OBJECTS = ClassDesc("[Ljava.lang.Object;", 1, 2)
@@ -32,7 +32,7 @@ def one(code: str, value: Any, flags: int = 2) -> JavaObject:
 
 
 def body(node: Any) -> bytes:
-    return write(node)[4:]
+    return serialize(node)[4:]
 
 
 def test_output_matches_the_specification_example() -> None:
@@ -48,13 +48,13 @@ def test_output_matches_the_specification_example() -> None:
 def test_block_data_is_split_like_java() -> None:
     node = one("I", 1, 2 | SC_WRITE_METHOD)
     node.data[0].annotations = [Block(b"a" * 200), Block(b"b" * 55)]
-    assert b"\x77\xff" + b"a" * 200 + b"b" * 55 + b"\x78" in write(node)
+    assert b"\x77\xff" + b"a" * 200 + b"b" * 55 + b"\x78" in serialize(node)
     node.data[0].annotations = [Block(b"a" * 256)]
-    assert b"\x7a\x00\x00\x01\x00" + b"a" * 256 + b"\x78" in write(node)
+    assert b"\x7a\x00\x00\x01\x00" + b"a" * 256 + b"\x78" in serialize(node)
     node.data[0].annotations = [Block(b"a" * 1025)]
-    assert b"\x7a\x00\x00\x04\x00" + b"a" * 1024 + b"\x77\x01a\x78" in write(node)
+    assert b"\x7a\x00\x00\x04\x00" + b"a" * 1024 + b"\x77\x01a\x78" in serialize(node)
     node.data[0].annotations = [Block(b""), None, Block(b"")]
-    assert write(node).endswith(b"\x00\x00\x00\x01\x70\x78")
+    assert serialize(node).endswith(b"\x00\x00\x00\x01\x70\x78")
 
 
 def test_strings() -> None:
@@ -72,15 +72,15 @@ def test_an_enum_constant_is_a_new_string_as_in_java() -> None:
 
 
 def test_embedded_graph_shares_descriptors() -> None:
-    stream = write(one("L", None))
-    graft, again = read(stream), read(stream)
+    stream = serialize(one("L", None))
+    graft, again = deserialize(stream), deserialize(stream)
     whole = JavaArray(OBJECTS, [graft, again])
-    assert write(whole).count(b"a.A") == 1
+    assert serialize(whole).count(b"a.A") == 1
     again.desc.fields = (Field("L", "x", "Ljava/lang/String;"),)
-    assert write(whole).count(b"a.A") == 2
+    assert serialize(whole).count(b"a.A") == 2
     again.desc.fields, again.desc.superclass = graft.desc.fields, ClassDesc("a.B", 1, 2)
     again.data.insert(0, ClassData())
-    assert write(whole).count(b"a.A") == 2
+    assert serialize(whole).count(b"a.A") == 2
 
 
 CYCLE = ClassDesc("a.Cycle", 1, 2)
@@ -118,9 +118,9 @@ WRONG = [
 @pytest.mark.parametrize(("node", "why"), WRONG, ids=[why for _, why in WRONG])
 def test_invalid_graph_is_rejected(node: Any, why: str) -> None:
     with pytest.raises(StreamError, match=why):
-        write(node)
+        serialize(node)
 
 
 def test_reader_accepts_unusual_writer_output() -> None:
     for node in (JavaClass(ClassDesc("int", 0, 0)), JavaArray(ClassDesc("[Z", 1, 2), [True, False]), ClassDesc("a.A", -1, 2), None, ""):
-        assert write(read(write(node))) == write(node)
+        assert serialize(deserialize(serialize(node))) == serialize(node)

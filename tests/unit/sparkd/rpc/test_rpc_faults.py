@@ -27,7 +27,7 @@ async def test_duplicate_worker_id_is_rejected_while_the_first_is_connected(move
         refused = await second.next(msg.Refused)
         assert "127.0.0.1" in refused.why and await first.quiet()
         first.links[0].close()
-        await until(lambda: not master._sessions.registered(), "the first is gone")
+        await until(lambda: not master._sessions.count_registered_workers(), "the first is gone")
         second.links[0].send(msg.Register(second.info))
         await second.next(msg.Accepted)
     for worker in harness.workers:

@@ -26,7 +26,7 @@ async def failure_of(harness: EnvHarness, auth: SparkAuth | None) -> str:
     client = SparkEnv(Address("127.0.0.1", 1), LINES, Endpoint(), CODEC, auth)
     try:
         with pytest.raises((AuthError, RemoteFailure)) as caught:
-            await (await client.dial(harness.env.me, OLD)).ask("Master", RequestReadyz())
+            await (await client.connect_to_peer(harness.env.me, OLD)).send_request("Master", RequestReadyz())
     finally:
         await client.close()
     await harness.master.gone.get()
@@ -38,7 +38,7 @@ async def failure_of(harness: EnvHarness, auth: SparkAuth | None) -> str:
 async def test_messages_flow_in_both_directions(auth: SparkAuth) -> None:
     async with two_envs(auth=auth) as harness:
         peer = await harness.dial()
-        assert await peer.ask("Master", RequestReadyz()) is True
+        assert await peer.send_request("Master", RequestReadyz()) is True
         (accepted,) = harness.master.peers
         accepted.send("AppClient", MasterInStandby())
         assert await harness.app.messages.get() == MasterInStandby()
@@ -96,9 +96,9 @@ async def test_a_rejected_client_is_the_first_to_close_the_connection(auth: Spar
     monkeypatch.setattr(env_module, "REJECTED_S", 3600)
     async with two_envs(auth=auth) as harness:
         reader, writer = await harness.raw()
-        writer.write(ClientHandshake(SASL).output())
+        writer.write(ClientHandshake(SASL).take_outgoing_bytes())
         assert (await next_frame(reader)).type == frames.RPC_FAILURE
-        assert [peer.closing for peer in harness.env.peers] == [False]
+        assert [peer.is_closing for peer in harness.env.peers] == [False]
         writer.close()
         await harness.master.gone.get()
 
@@ -116,7 +116,7 @@ async def test_repeated_failures_are_logged_once_per_period(caplog: pytest.LogCa
 async def test_a_connection_allows_one_guess_of_the_secret() -> None:
     async with two_envs(auth=GCM) as harness:
         reader, writer = await harness.raw()
-        writer.write(ClientHandshake(replace(GCM, secret="wrong")).output() + ClientHandshake(GCM).output())
+        writer.write(ClientHandshake(replace(GCM, secret="wrong")).take_outgoing_bytes() + ClientHandshake(GCM).take_outgoing_bytes())
         assert [(await next_frame(reader)).type for _ in range(2)] == [frames.RPC_FAILURE] * 2
         assert await reader.read() == b""
         writer.close()
@@ -125,7 +125,7 @@ async def test_a_connection_allows_one_guess_of_the_secret() -> None:
 @pytest.mark.parametrize("auth", [GCM, CTR, SASL], ids=str)
 async def test_plain_messages_after_the_first_step_are_not_delivered(auth: SparkAuth) -> None:
     async with two_envs(auth=auth) as harness:
-        await harness.answer_to(ClientHandshake(auth).output() + question(2, RequestReadyz()))
+        await harness.answer_to(ClientHandshake(auth).take_outgoing_bytes() + question(2, RequestReadyz()))
         assert harness.master.messages.empty()
 
 
@@ -138,7 +138,7 @@ async def test_a_large_unauthenticated_frame_is_rejected_at_its_header() -> None
 async def test_an_unfinished_handshake_times_out(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
     monkeypatch.setattr(env_module, "HANDSHAKE_S", 0.05)
     async with two_envs(auth=GCM) as harness:
-        await harness.answer_to(ClientHandshake(GCM).output())
+        await harness.answer_to(ClientHandshake(GCM).take_outgoing_bytes())
     assert "timed out waiting for the authentication" in caplog.text
 
 
@@ -146,14 +146,14 @@ async def test_idle_handshakes_do_not_lock_out_a_client(monkeypatch: pytest.Monk
     monkeypatch.setattr(env_module, "RPC_LIMIT", 2)
     async with two_envs(auth=GCM) as harness:
         established = await harness.dial()
-        await established.ask("endpoint-verifier", CheckExistence("Master"))
+        await established.send_request("endpoint-verifier", CheckExistence("Master"))
         idle = [await harness.raw() for _ in range(2)]
         for reader, writer in idle:
-            writer.write(ClientHandshake(GCM).output())
+            writer.write(ClientHandshake(GCM).take_outgoing_bytes())
             await next_frame(reader)
         await harness.still_serves()
         assert await idle[0][0].read() == b"" and not idle[1][0].at_eof()
-        assert await established.ask("Master", RequestReadyz()) is True
+        assert await established.send_request("Master", RequestReadyz()) is True
         for _, writer in idle:
             writer.close()
     assert harness.env.counts.too_many == 1
@@ -170,5 +170,5 @@ async def test_dial_closes_the_connection_to_a_silent_peer() -> None:
 
         async with await asyncio.start_server(silent, "127.0.0.1", 0) as server:
             with pytest.raises(TimeoutError):
-                await harness.other.dial(Address("127.0.0.1", server.sockets[0].getsockname()[1]), OLD, 0.5)
+                await harness.other.connect_to_peer(Address("127.0.0.1", server.sockets[0].getsockname()[1]), OLD, 0.5)
             await closed.wait()

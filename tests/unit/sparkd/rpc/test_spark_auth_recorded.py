@@ -53,8 +53,8 @@ def replay(monkeypatch: pytest.MonkeyPatch, module: object, *values: bytes) -> N
 def client_of(recording: Recording, monkeypatch: pytest.MonkeyPatch) -> ciphers.Cipher:
     recording.replay_key(monkeypatch, "challenge")
     client = ClientHandshake(recording.auth)
-    assert client.output() == frames.request_frame(1, recording["challenge"])
-    client.receive(frames.response_frame(1, recording["response"]))
+    assert client.take_outgoing_bytes() == frames.encode_request_frame(1, recording["challenge"])
+    client.receive(frames.encode_response_frame(1, recording["response"]))
     assert client.done and client.cipher is not None
     return client.cipher
 
@@ -76,8 +76,8 @@ def test_server_accepts_a_recorded_driver(name: str, step: int, monkeypatch: pyt
     recording = Recording(name)
     recording.replay_key(monkeypatch, "response")
     server = ServerHandshake(recording.auth)
-    server.receive(frames.request_frame(7, recording["challenge"]))
-    assert server.output() == frames.response_frame(7, recording["response"]) and not server.done
+    server.receive(frames.encode_request_frame(7, recording["challenge"]))
+    assert server.take_outgoing_bytes() == frames.encode_response_frame(7, recording["response"]) and not server.done
     wire = recording["client_wire"]
     while not server.done:
         assert wire
@@ -91,7 +91,7 @@ def test_a_replayed_connection_is_rejected(name: str) -> None:
     recording = Recording(name)
     server = ServerHandshake(recording.auth)
     with pytest.raises(FrameError, match="key"):
-        server.receive(frames.request_frame(7, recording["challenge"]) + recording["client_wire"])
+        server.receive(frames.encode_request_frame(7, recording["challenge"]) + recording["client_wire"])
     assert not server.done
 
 
@@ -138,10 +138,10 @@ def test_sasl_client_reproduces_the_recorded_tokens(name: str, monkeypatch: pyte
     fields = recording.fields
     replay(monkeypatch, sasl, nonce_of(fields["answer"], "cnonce"))
     client = ClientHandshake(SparkAuth(fields["secret"], "sasl"))
-    assert client.output() == frames.request_frame(1, recording["first"])
-    client.receive(frames.response_frame(1, fields["challenge"].encode()))
-    assert client.output().endswith(fields["answer"].encode()) and not client.done
-    client.receive(frames.response_frame(2, fields["confirmation"].encode()))
+    assert client.take_outgoing_bytes() == frames.encode_request_frame(1, recording["first"])
+    client.receive(frames.encode_response_frame(1, fields["challenge"].encode()))
+    assert client.take_outgoing_bytes().endswith(fields["answer"].encode()) and not client.done
+    client.receive(frames.encode_response_frame(2, fields["confirmation"].encode()))
     assert client.done and client.cipher is None
 
 
@@ -149,14 +149,14 @@ def test_sasl_client_reproduces_the_recorded_tokens(name: str, monkeypatch: pyte
 def test_sasl_server_confirms_only_an_answer_to_its_own_challenge(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     fields = Recording(name).fields
     with pytest.raises(AuthError):
-        sasl.Server(fields["secret"]).confirm(fields["answer"].encode())
+        sasl.Server(fields["secret"]).verify_client_answer(fields["answer"].encode())
     replay(monkeypatch, sasl, nonce_of(fields["challenge"], "nonce"))
-    assert sasl.Server(fields["secret"]).confirm(fields["answer"].encode()) == fields["confirmation"].encode()
+    assert sasl.Server(fields["secret"]).verify_client_answer(fields["answer"].encode()) == fields["confirmation"].encode()
 
 
 def test_sasl_client_rejects_a_server_without_the_secret() -> None:
     fields = Recording("3.5.9-sasl.json").fields
     client = sasl.Client("another secret", "app")
-    client.answer(fields["challenge"].encode())
+    client.answer_challenge(fields["challenge"].encode())
     with pytest.raises(AuthError):
-        client.finish(fields["confirmation"].encode())
+        client.verify_server_confirmation(fields["confirmation"].encode())

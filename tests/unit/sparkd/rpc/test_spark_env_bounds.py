@@ -69,7 +69,7 @@ async def test_close_aborts_a_peer_that_does_not_read_queued_messages(monkeypatc
         await harness.master.messages.get()
         (peer,) = harness.master.peers
         while not peer._transport.get_write_buffer_size():
-            peer.write(bytes(1_000_000))
+            peer.write_frame(bytes(1_000_000))
         peer.close()
         assert not peer.send("AppClient", MasterInStandby())
         assert await harness.master.gone.get() is peer
@@ -78,17 +78,17 @@ async def test_close_aborts_a_peer_that_does_not_read_queued_messages(monkeypatc
 
 async def test_unreadable_message_does_not_close_the_connection(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
-    unreadable = frames.request_body(DRIVER, None, "Master", b"?DeployMessages$RegisterApplication")
+    unreadable = frames.encode_request_body(DRIVER, None, "Master", b"?DeployMessages$RegisterApplication")
     async with two_envs() as harness:
         for _ in range(2):
             reader, writer = await harness.raw()
-            writer.write(frames.request_frame(1, unreadable) + frames.one_way_frame(unreadable))
+            writer.write(frames.encode_request_frame(1, unreadable) + frames.encode_one_way_frame(unreadable))
             frame = await next_frame(reader)
             assert frame.type == frames.RPC_FAILURE
-            assert "cannot decode the message: no class DeployMessages$RegisterApplication" in frames.failure_text(frame)
+            assert "cannot decode the message: no class DeployMessages$RegisterApplication" in frames.decode_failure_text(frame)
             unknown: Any = SimpleNamespace(java_name="org.apache.spark.storage.BlockManagerMessages$GetPeers")
             writer.write(question(2, unknown) + question(3, RequestReadyz()))
-            assert "does not support the message type org.apache.spark.storage.BlockManagerMessages$GetPeers" in frames.failure_text(
+            assert "does not support the message type org.apache.spark.storage.BlockManagerMessages$GetPeers" in frames.decode_failure_text(
                 await next_frame(reader)
             )
             assert (await next_frame(reader)).request_id == 3
@@ -100,7 +100,7 @@ async def test_unreadable_message_does_not_close_the_connection(caplog: pytest.L
 @pytest.mark.parametrize(
     ("data", "kind"),
     [
-        (frames.request_frame(5, b"\xea\x00\x00\x00\x04user\x00\x00\x00\x00"), "spark.authenticate (SASL)"),
+        (frames.encode_request_frame(5, b"\xea\x00\x00\x00\x04user\x00\x00\x00\x00"), "spark.authenticate (SASL)"),
         (struct.pack(">qbi4s", 17, 6, 4, b"/jar"), "frame type 6 (StreamRequest)"),
     ],
 )
@@ -115,8 +115,8 @@ async def test_unsupported_feature_is_logged_once(
             if data[8] == frames.RPC_REQUEST:  # The client also receives the error for its own log.
                 parser = frames.Parser()
                 parser.feed(answer)
-                frame = parser.next()
-                assert frame is not None and frame.request_id == 5 and "spark.authenticate=false" in frames.failure_text(frame)
+                frame = parser.next_frame()
+                assert frame is not None and frame.request_id == 5 and "spark.authenticate=false" in frames.decode_failure_text(frame)
             else:
                 assert answer == b""
         await harness.still_serves()
@@ -129,9 +129,9 @@ async def test_client_that_falls_back_to_sasl_receives_both_errors(caplog: pytes
     async with two_envs() as harness:
         reader, writer = await harness.raw()
         for number, tag in ((1, 0xFB), (2, 0xEA)):
-            writer.write(frames.request_frame(number, bytes([tag]) + b"\x00\x00\x00\x04user\x00\x00\x00\x00"))
+            writer.write(frames.encode_request_frame(number, bytes([tag]) + b"\x00\x00\x00\x04user\x00\x00\x00\x00"))
             frame = await next_frame(reader)
-            assert frame.request_id == number and "spark.authenticate=false" in frames.failure_text(frame)
+            assert frame.request_id == number and "spark.authenticate=false" in frames.decode_failure_text(frame)
         assert await reader.read() == b""
         writer.close()
         assert harness.env.counts.unsupported == 1
@@ -140,7 +140,13 @@ async def test_client_that_falls_back_to_sasl_receives_both_errors(caplog: pytes
 
 @pytest.mark.parametrize(
     "data",
-    [bytes(8), struct.pack(">q", 2**40), struct.pack(">qb", 50, 77), frames.one_way_frame(b"\x07no address"), frames.one_way_frame(b"")],
+    [
+        bytes(8),
+        struct.pack(">q", 2**40),
+        struct.pack(">qb", 50, 77),
+        frames.encode_one_way_frame(b"\x07no address"),
+        frames.encode_one_way_frame(b""),
+    ],
 )
 async def test_invalid_frame_closes_the_connection(data: bytes, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
@@ -187,14 +193,14 @@ async def test_idle_connection_between_frames_stays_open(monkeypatch: pytest.Mon
     monkeypatch.setattr(env_module, "FRAME_S", 0.03)
     async with two_envs() as harness:
         peer = await harness.dial()
-        assert await peer.ask("Master", RequestReadyz()) is True
+        assert await peer.send_request("Master", RequestReadyz()) is True
         for side in (peer, harness.master.peers[0]):
             sock = side._writer.get_extra_info("socket")
             assert sock.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
             assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 10_000
         await asyncio.sleep(0.1)
-        assert await peer.ask("Master", RequestReadyz()) is True
-        assert await harness.master.peers[0].ask("AppClient", RequestReadyz()) is True
+        assert await peer.send_request("Master", RequestReadyz()) is True
+        assert await harness.master.peers[0].send_request("AppClient", RequestReadyz()) is True
 
 
 @pytest.mark.parametrize("limit", ["PEERS_LIMIT", "PEERS_PER_HOST"])
@@ -237,14 +243,14 @@ async def test_peers_that_sent_a_frame_do_not_count_against_the_new_connection_l
     async with two_envs() as harness:
         for _ in range(5):
             peer = await harness.dial()
-            assert await peer.ask("endpoint-verifier", CheckExistence("Master")) is True
+            assert await peer.send_request("endpoint-verifier", CheckExistence("Master")) is True
         assert len(harness.env.peers) == 5
 
 
 async def test_total_size_of_incomplete_frames_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(env_module, "BUFFERED_LIMIT", 100_000)
     async with two_envs() as harness:
-        large = frames.one_way_frame(bytes(300_000))
+        large = frames.encode_one_way_frame(bytes(300_000))
         _, first = await harness.raw()
         first.write(large[:60_000])
         while harness.env._buffered < 60_000:

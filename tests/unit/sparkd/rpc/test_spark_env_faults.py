@@ -66,7 +66,7 @@ async def test_reading_pauses_while_a_peer_does_not_read_responses(monkeypatch: 
             seen = harness.env.counts.messages
             await asyncio.sleep(0.2)
         (peer,) = harness.env.peers
-        assert peer.unread < 200_000 and seen < 80_000
+        assert peer.send_buffer_bytes < 200_000 and seen < 80_000
         await harness.still_serves()
         writer.transport.resume_reading()  # type: ignore[attr-defined]
         await reader.read(1000)
@@ -85,12 +85,12 @@ async def test_peer_with_the_largest_incomplete_frame_is_dropped(monkeypatch: py
     monkeypatch.setattr(env_module, "BUFFERED_LIMIT", 100_000)
     async with two_envs() as harness:
         reader, greedy = await harness.raw()
-        greedy.write(frames.one_way_frame(bytes(300_000))[:90_000])
+        greedy.write(frames.encode_one_way_frame(bytes(300_000))[:90_000])
         while harness.env._buffered < 90_000:
             await asyncio.sleep(0.001)
         _, small = await harness.raw()
         whole = one_way("Master", UnregisterApplication("a"))
-        padded = frames.one_way_frame(bytes(30_000))
+        padded = frames.encode_one_way_frame(bytes(30_000))
         small.write(padded[:20_000])
         with contextlib.suppress(ConnectionError):
             assert await reader.read() == b""
@@ -118,9 +118,9 @@ async def test_hanging_dns_lookups_do_not_block_the_default_executor(monkeypatch
 
     monkeypatch.setattr(socket, "getaddrinfo", lookup)
     async with two_envs(Endpoint("Master")) as harness:
-        peer = await harness.other.dial(Address("two", harness.server.port), OLD)  # The first address refuses the connection.
+        peer = await harness.other.connect_to_peer(Address("two", harness.server.port), OLD)  # The first address refuses the connection.
         peer.close()
-        dials = [asyncio.create_task(harness.other.dial(Address(f"silent{n}", 1), OLD, 0.3)) for n in range(60)]
+        dials = [asyncio.create_task(harness.other.connect_to_peer(Address(f"silent{n}", 1), OLD, 0.3)) for n in range(60)]
         await asyncio.sleep(0.05)
         assert not await asyncio.to_thread(answered.is_set), "it has waited for the thread of a lookup"
         assert all(isinstance(found, TimeoutError) for found in await asyncio.gather(*dials, return_exceptions=True))

@@ -26,36 +26,36 @@ def cut(*parts: bytes, **limits: int) -> list[Frame]:
     parser, found = Parser(**limits), []
     for part in parts:
         parser.feed(part)
-        while (frame := parser.next()) is not None:
+        while (frame := parser.next_frame()) is not None:
             found.append(frame)
     return found
 
 
 def test_a_frame_as_spark_writes_it() -> None:
-    assert frames.request_frame(7, frames.request_body(ME, YOU, "endpoint-verifier", STREAM)) == REQUEST
+    assert frames.encode_request_frame(7, frames.encode_request_body(ME, YOU, "endpoint-verifier", STREAM)) == REQUEST
     (frame,) = cut(REQUEST)
     assert frame == Frame(3, 7, BODY)
     assert frames.parse_request(frame.body) == Request(ME, YOU, "endpoint-verifier", STREAM)
 
 
 def test_sender_without_an_address() -> None:
-    body = frames.request_body(None, YOU, "Master", STREAM)
+    body = frames.encode_request_body(None, YOU, "Master", STREAM)
     assert body[:1] == b"\0"
     assert frames.parse_request(body) == Request(None, YOU, "Master", STREAM)
 
 
 FOUR = [
-    frames.request_frame(-1, b"question"),
-    frames.response_frame(2**63 - 1, b""),
-    frames.failure_frame(0, "größer"),
-    frames.one_way_frame(b"w"),
+    frames.encode_request_frame(-1, b"question"),
+    frames.encode_response_frame(2**63 - 1, b""),
+    frames.encode_failure_frame(0, "größer"),
+    frames.encode_one_way_frame(b"w"),
 ]
 TAKEN = [Frame(3, -1, b"question"), Frame(4, 2**63 - 1, b""), Frame(5, 0, "größer".encode()), Frame(9, 0, b"w")]
 
 
 def test_pipelined_frames() -> None:
     assert cut(b"".join(FOUR)) == TAKEN
-    assert frames.failure_text(TAKEN[2]) == "größer"
+    assert frames.decode_failure_text(TAKEN[2]) == "größer"
 
 
 def test_fragments_cut_at_every_byte() -> None:
@@ -68,9 +68,9 @@ def test_fragments_cut_at_every_byte() -> None:
 def test_pending_counts_buffered_bytes() -> None:
     parser = Parser()
     parser.feed(FOUR[0] + FOUR[3][:5])
-    assert parser.next() is not None
-    assert parser.next() is None
-    assert parser.pending == 5
+    assert parser.next_frame() is not None
+    assert parser.next_frame() is None
+    assert parser.pending_bytes == 5
 
 
 def header(length: int, kind: int, *rest: bytes) -> bytes:
@@ -108,13 +108,13 @@ def test_invalid_header_is_rejected_before_the_body_arrives(name: str) -> None:
 def test_frames_before_an_invalid_frame_are_returned() -> None:
     parser = Parser()
     parser.feed(FOUR[0] + struct.pack(">q", -5))
-    assert parser.next() == TAKEN[0]
+    assert parser.next_frame() == TAKEN[0]
     with pytest.raises(FrameError):
-        parser.next()
+        parser.next_frame()
 
 
 def test_first_frame_has_a_lower_size_limit() -> None:
-    small, large = frames.one_way_frame(bytes(100)), frames.one_way_frame(bytes(1000))
+    small, large = frames.encode_one_way_frame(bytes(100)), frames.encode_one_way_frame(bytes(1000))
     with pytest.raises(FrameError, match="between 9 and the limit of 200"):
         cut(large, first_limit=200)
     assert len(cut(small, large, first_limit=200)) == 2

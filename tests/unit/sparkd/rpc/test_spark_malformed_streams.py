@@ -16,7 +16,7 @@ from sparkd.rpc.spark.build import Builder
 from sparkd.rpc.suid.lines import SparkVersions
 
 LINES = SparkVersions()
-LINE = LINES.newest
+LINE = LINES.newest_version
 BUILD = Builder(LINE)
 WORKER = sm.WorkerLatestState("w", (sm.ExecutorDesc("a", 1, 0, 1, 1, "RUNNING"),), ())
 DRIVER = sm.RequestSubmitDriver(sm.DriverDesc("j", 1, 1, False, sm.Command("M", ("a",))))
@@ -24,7 +24,7 @@ TOTALS = sm.RequestExecutors("a", ((sm.Profile(0, 1, 1), 1),))
 
 
 def graph(message: sm.Message) -> JavaObject:
-    return reader.read(codec.encode(message, LINE))  # type: ignore[no-any-return]
+    return reader.deserialize(codec.encode(message, LINE))  # type: ignore[no-any-return]
 
 
 def put(node: JavaObject, name: str, value: Any) -> None:
@@ -33,22 +33,22 @@ def put(node: JavaObject, name: str, value: Any) -> None:
 
 def many_executors() -> JavaObject:
     root = graph(WORKER)
-    (one,) = scala.sequence(root.get("executors"), scala.Budget())
-    put(root, "executors", BUILD.sequence([one] * 120_000))
+    (one,) = scala.read_sequence(root.get_field("executors"), scala.Budget())
+    put(root, "executors", BUILD.scala_list([one] * 120_000))
     return root
 
 
 def many_profiles() -> JavaObject:
     root = graph(TOTALS)
-    pairs = list(scala.pairs(root.get("resourceProfileToTotalExecs"), scala.Budget()))
-    put(root, "resourceProfileToTotalExecs", BUILD.mapping(pairs * 20_000))
+    pairs = list(scala.read_map_entries(root.get_field("resourceProfileToTotalExecs"), scala.Budget()))
+    put(root, "resourceProfileToTotalExecs", BUILD.scala_map(pairs * 20_000))
     return root
 
 
 def long_text(text: str) -> Callable[[], JavaObject]:
     def make() -> JavaObject:
         root = graph(DRIVER)
-        put(root.get("driverDescription").get("command"), "arguments", BUILD.sequence([text] * 20_000))
+        put(root.get_field("driverDescription").get_field("command"), "arguments", BUILD.scala_list([text] * 20_000))
         return root
 
     return make
@@ -57,7 +57,7 @@ def long_text(text: str) -> Callable[[], JavaObject]:
 @pytest.mark.parametrize("make", [many_executors, many_profiles, long_text("é" * 20_000), long_text("a" * 60_000)])
 def test_each_reference_counts_against_the_budget(make: Callable[[], JavaObject]) -> None:
     """Without the budget, these would block the event loop for 0.5 s to minutes, or expand to gigabytes of text."""
-    stream = writer.write(make())
+    stream = writer.serialize(make())
     assert len(stream) < 700_000
     with pytest.raises(sm.MessageError, match="too m"):
         codec.decode(stream, LINES)
@@ -65,9 +65,9 @@ def test_each_reference_counts_against_the_budget(make: Callable[[], JavaObject]
 
 def test_shared_object_is_decoded_once() -> None:
     root = graph(WORKER)
-    (one,) = scala.sequence(root.get("executors"), scala.Budget())
-    put(root, "executors", BUILD.sequence([one] * 10_000))
-    read, _ = codec.decode(writer.write(root), LINES)
+    (one,) = scala.read_sequence(root.get_field("executors"), scala.Budget())
+    put(root, "executors", BUILD.scala_list([one] * 10_000))
+    read, _ = codec.decode(writer.serialize(root), LINES)
     assert isinstance(read, sm.WorkerLatestState) and len(read.executors) == 10_000 and len(set(map(id, read.executors))) == 1
 
 
@@ -78,9 +78,9 @@ def test_missing_field_lookup_is_fast_in_an_object_with_many_fields() -> None:
         for level in range(15):
             desc = ClassDesc(f"C{level}", 1, SC_SERIALIZABLE, fields, desc)
         assert desc is not None
-        root = reader.read(writer.write(_filled(JavaObject(desc, []))))
-        assert root.get("amount", 7) == 7  # The first lookup scans all fields and caches the result.
-        return steps(lambda: root.get("amount", 7))
+        root = reader.deserialize(writer.serialize(_filled(JavaObject(desc, []))))
+        assert root.get_field("amount", 7) == 7  # The first lookup scans all fields and caches the result.
+        return steps(lambda: root.get_field("amount", 7))
 
     assert cost(900) == cost(1)
     mangled = ClassDesc(
@@ -88,11 +88,11 @@ def test_missing_field_lookup_is_fast_in_an_object_with_many_fields() -> None:
     )
     below = _filled(JavaObject(mangled, []))
     below.data[1].values["a$b$$amount"] = 3
-    assert below.get("amount") == 3
+    assert below.get_field("amount") == 3
 
 
 def _filled(node: JavaObject) -> JavaObject:
-    node.data = [ClassData(dict.fromkeys((one.name for one in desc.fields), 0)) for desc in node.desc.chain()]
+    node.data = [ClassData(dict.fromkeys((one.name for one in desc.fields), 0)) for desc in node.desc.class_hierarchy()]
     return node
 
 

@@ -89,7 +89,7 @@ def read(name: str) -> tuple[Message | bool, JavaObject]:
     assert message is not None
     assert not isinstance(message, messages.Unknown | str)
     assert isinstance(message, bool) or not isinstance(message, int)
-    return message, reader.read(stream)
+    return message, reader.deserialize(stream)
 
 
 @pytest.mark.parametrize("name", STREAMS)
@@ -131,7 +131,7 @@ def check_command(command: messages.Command) -> None:
 
 def check_launch(message: object) -> None:
     assert isinstance(message, messages.LaunchExecutor)
-    check_command(codec.description(message.app_desc, LINES).command)
+    check_command(codec.decode_app_description_graph(message.app_desc, LINES).command)
     assert (message.exec_id, message.rp_id, message.cores, message.memory, message.resources) == (0, 0, 1, 512, {})
 
 
@@ -218,9 +218,9 @@ def test_recording_is_encoded_again(name: str) -> None:
         message = dataclasses.replace(message, app_description=described)
     elif isinstance(message, messages.RequestSubmitDriver):
         message = messages.RequestSubmitDriver(dataclasses.replace(message.driver_description, opaque=None))
-    line = LINES.named(name.rpartition(".")[0])
+    line = LINES.find_version_by_name(name.rpartition(".")[0])
     assert line
-    ours = reader.read(codec.encode(message, line))
+    ours = reader.deserialize(codec.encode(message, line))
     unexplained = [one for one in differences(ours, recorded) if not any(re.search(reason, one) for reason, _ in REASONS)]
     assert unexplained == []
 
@@ -230,8 +230,8 @@ def test_most_recordings_are_encoded_identically() -> None:
     same = set()
     for name in STREAMS:
         message, recorded = read(name)
-        line = LINES.named(name.rpartition(".")[0])
+        line = LINES.find_version_by_name(name.rpartition(".")[0])
         assert line
-        if not differences(reader.read(codec.encode(message, line)), recorded):
+        if not differences(reader.deserialize(codec.encode(message, line)), recorded):
             same.add(name.rpartition("/")[2])
     assert {"RegisteredWorker", "ExecutorAdded", "KillExecutor", "RegisteredApplication", "LaunchExecutor", "ReconnectWorker"} <= same

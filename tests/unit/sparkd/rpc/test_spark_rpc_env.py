@@ -35,15 +35,15 @@ async def test_both_ways_on_one_connection() -> None:
     async with two_envs() as harness:
         peer = await harness.dial()
         assert peer.address == harness.env.me and peer.line is OLD
-        assert await peer.ask("endpoint-verifier", CheckExistence("Master")) is True
-        assert await peer.ask("endpoint-verifier", CheckExistence("Worker")) is False
+        assert await peer.send_request("endpoint-verifier", CheckExistence("Master")) is True
+        assert await peer.send_request("endpoint-verifier", CheckExistence("Worker")) is False
         assert peer.send("Master", UnregisterApplication("app-1"))
         assert await harness.master.messages.get() == UnregisterApplication("app-1")
         (back,) = harness.master.peers
         assert back.address == harness.other.me and back.line is OLD and not back.dialled
         assert back.send("AppClient", MasterInStandby())
         assert await harness.app.messages.get() == MasterInStandby()
-        assert await back.ask("AppClient", RequestReadyz()) is True
+        assert await back.send_request("AppClient", RequestReadyz()) is True
         assert harness.app.peers == [peer]
         assert harness.env.counts.accepted == 1 and harness.env.counts.dialled == 0 and harness.other.counts.dialled == 1
 
@@ -85,17 +85,17 @@ async def test_remote_failures_are_raised() -> None:
     ) as harness:
         peer = await harness.dial()
         with pytest.raises(RemoteFailure, match=r"127\.0\.0\.1:\d+ failed to handle RequestDriverStatus with ValueError; see its log"):
-            await peer.ask("Master", RequestDriverStatus("d"))
+            await peer.send_request("Master", RequestDriverStatus("d"))
         with pytest.raises(RemoteFailure, match="an exception of a JVM"):  # This RpcResponse contains an RpcFailure.
-            await peer.ask("Master", RequestKillDriver("d"))
+            await peer.send_request("Master", RequestKillDriver("d"))
         with pytest.raises(RemoteFailure, match="Could not find Worker for RequestReadyz"):
-            await peer.ask("Worker", RequestReadyz())
+            await peer.send_request("Worker", RequestReadyz())
         with pytest.raises(RemoteFailure, match="Could not find endpoint-verifier for RequestReadyz"):
-            await peer.ask("endpoint-verifier", RequestReadyz())
+            await peer.send_request("endpoint-verifier", RequestReadyz())
         assert peer.send("Master", KillDriver("its handler fails"))
         assert peer.send("Worker", RequestReadyz())  # Ignored, because the endpoint does not exist.
         assert peer.send("endpoint-verifier", CheckExistence("Master"))  # Ignored, because it is not a request.
-        assert await peer.ask("Master", RequestReadyz()) is True
+        assert await peer.send_request("Master", RequestReadyz()) is True
         assert harness.env.counts.messages == 8
 
 
@@ -104,13 +104,13 @@ async def test_request_timeout_keeps_the_connection_open() -> None:
     async with two_envs(master) as harness:
         peer = await harness.dial()
         with pytest.raises(AskTimeout):
-            await peer.ask("Master", RequestReadyz(), timeout_s=0.02)
+            await peer.send_request("Master", RequestReadyz(), timeout_s=0.02)
         late = asyncio.Event()
         master.answers[RequestReadyz] = late
         with pytest.raises(AskTimeout):
-            await peer.ask("Master", RequestReadyz(), timeout_s=0.02)
+            await peer.send_request("Master", RequestReadyz(), timeout_s=0.02)
         late.set()  # Release the response after its request has timed out.
-        assert await peer.ask("Master", RequestDriverStatus("d")) is True
+        assert await peer.send_request("Master", RequestDriverStatus("d")) is True
         assert not peer._asked
 
 
@@ -119,17 +119,17 @@ async def test_disconnect_fails_a_pending_request(how: str) -> None:
     never = asyncio.Event()
     async with two_envs(Endpoint("Master", answers={RequestReadyz: never})) as harness:
         peer = await harness.dial()
-        asking = [asyncio.create_task(peer.ask("Master", RequestReadyz())) for _ in range(3)]
+        asking = [asyncio.create_task(peer.send_request("Master", RequestReadyz())) for _ in range(3)]
         for _ in asking:
             await harness.master.messages.get()
         getattr(harness.master.peers[0], how)()
         for task in asking:
             with pytest.raises(PeerLost):
                 await task
-        assert await harness.app.gone.get() is peer and peer.closing
+        assert await harness.app.gone.get() is peer and peer.is_closing
         assert await harness.master.gone.get() is harness.master.peers[0]
         with pytest.raises(PeerLost):
-            await peer.ask("Master", RequestReadyz())
+            await peer.send_request("Master", RequestReadyz())
         assert not peer.send("Master", RequestReadyz())
         never.set()
 
@@ -137,7 +137,7 @@ async def test_disconnect_fails_a_pending_request(how: str) -> None:
 async def test_closing_an_env_notifies_both_sides_once() -> None:
     async with two_envs(Endpoint("Master", answers={RequestReadyz: asyncio.Event()})) as harness:
         peer = await harness.dial()
-        asking = asyncio.create_task(peer.ask("Master", RequestReadyz()))
+        asking = asyncio.create_task(peer.send_request("Master", RequestReadyz()))
         await harness.master.messages.get()
         assert harness.master.peers[0].send("AppClient", ApplicationFinished("the last words"))
         await harness.env.close()
@@ -155,7 +155,7 @@ async def test_dial_fails_if_the_port_is_closed() -> None:
         with socket.socket() as free:
             free.bind(("127.0.0.1", 0))
             with pytest.raises(OSError, match="Connect call failed"):
-                await harness.other.dial(Address("127.0.0.1", free.getsockname()[1]), OLD)
+                await harness.other.connect_to_peer(Address("127.0.0.1", free.getsockname()[1]), OLD)
         assert not harness.other.peers
 
 
@@ -163,14 +163,14 @@ async def test_request_completes_after_its_sender_disconnects() -> None:
     wait, seen = asyncio.Event(), asyncio.Event()
 
     class Slow(Endpoint):
-        async def asked(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
-            answer = await super().asked(peer, endpoint, message, stream)
+        async def handle_request(self, peer: Peer, endpoint: str, message: Message, stream: bytes) -> Message | bool | None:
+            answer = await super().handle_request(peer, endpoint, message, stream)
             seen.set()
             return answer
 
     async with two_envs(Slow("Master", answers={RequestReadyz: wait})) as harness:
         peer = await harness.dial()
-        asking = asyncio.create_task(peer.ask("Master", RequestReadyz()))
+        asking = asyncio.create_task(peer.send_request("Master", RequestReadyz()))
         await harness.master.messages.get()
         peer.abort()
         await harness.master.gone.get()
@@ -182,13 +182,13 @@ async def test_request_completes_after_its_sender_disconnects() -> None:
 
 async def test_recorded_jvm_messages_with_the_real_codec() -> None:
     """Check the detected version, the decoded value and the response for messages from Spark's master, driver and worker."""
-    body = frames.request_body(DRIVER, None, "Master", FIXTURES.joinpath("4.0.1", "RegisterApplication.bin").read_bytes())
-    change = frames.request_body(DRIVER, None, "Master", FIXTURES.joinpath("3.5.6", "ExecutorStateChanged.bin").read_bytes())
+    body = frames.encode_request_body(DRIVER, None, "Master", FIXTURES.joinpath("4.0.1", "RegisterApplication.bin").read_bytes())
+    change = frames.encode_request_body(DRIVER, None, "Master", FIXTURES.joinpath("3.5.6", "ExecutorStateChanged.bin").read_bytes())
     endpoint = Endpoint("Master")
     env = SparkEnv(Address("127.0.0.1", 7077), SparkVersions(), endpoint)
-    server = await asyncio.start_server(env.serve, "127.0.0.1", 0)
+    server = await asyncio.start_server(env.serve_connection, "127.0.0.1", 0)
     lines = []
-    for data in (frames.one_way_frame(body), frames.request_frame(9, change)):
+    for data in (frames.encode_one_way_frame(body), frames.encode_request_frame(9, change)):
         reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
         writer.write(data)
         message = await endpoint.messages.get()

@@ -22,7 +22,7 @@ RECORDED = {
     for version in ("2.12", "2.13")
     for name, stream in json.loads((FIXTURES / f"scala-{version}.json").read_text()).items()
 }
-BUILDERS = [Builder(line) for line in LINES.all()]
+BUILDERS = [Builder(line) for line in LINES.all_versions()]
 
 
 def test_recorded_collections() -> None:
@@ -30,56 +30,58 @@ def test_recorded_collections() -> None:
     assert len(RECORDED) > 80
     for name, stream in RECORDED.items():
         kind, _, size, _ = name.split("-")
-        node = reader.read(stream)
+        node = reader.deserialize(stream)
         count = range(int(size))
         if kind == "map":
-            found = {scala.text(key): scala.number(value) for key, value in scala.pairs(node, scala.Budget())}
+            found = {scala.read_string(key): scala.read_integer(value) for key, value in scala.read_map_entries(node, scala.Budget())}
             assert found == {f"k{n}": n for n in count}, name
         elif kind == "text":
-            assert [scala.text(one) for one in scala.sequence(node, scala.Budget())] == [str(n) for n in count], name
+            assert [scala.read_string(one) for one in scala.read_sequence(node, scala.Budget())] == [str(n) for n in count], name
         else:
             first = int(kind.removeprefix("from").removeprefix("seq") or 0)
-            assert [scala.number(one) for one in scala.sequence(node, scala.Budget())] == [first + n for n in count], name
+            assert [scala.read_integer(one) for one in scala.read_sequence(node, scala.Budget())] == [first + n for n in count], name
 
 
 @pytest.mark.parametrize("builder", BUILDERS, ids=lambda one: one.line.name)
 def test_built_collections_can_be_read(builder: Builder) -> None:
     for size in (0, 1, 2, 3, 4, 5, 40):
-        numbers = [builder.integer(n) for n in range(size)]
-        back = reader.read(writer.write(builder.sequence(numbers)))
-        assert [scala.number(one) for one in scala.sequence(back, scala.Budget())] == list(range(size))
-        back = reader.read(writer.write(builder.mapping([(str(n), one) for n, one in enumerate(numbers)])))
-        assert {key: scala.number(one) for key, one in scala.pairs(back, scala.Budget())} == {str(n): n for n in range(size)}
-    assert scala.option(reader.read(writer.write(builder.option(None, False)))) is None
-    assert scala.option(reader.read(writer.write(builder.option("x", True)))) == "x"
-    assert scala.seconds(reader.read(writer.write(builder.seconds(120)))) == 120.0
-    assert scala.boolean(reader.read(writer.write(builder.boolean(True)))) is True
+        numbers = [builder.java_integer(n) for n in range(size)]
+        back = reader.deserialize(writer.serialize(builder.scala_list(numbers)))
+        assert [scala.read_integer(one) for one in scala.read_sequence(back, scala.Budget())] == list(range(size))
+        back = reader.deserialize(writer.serialize(builder.scala_map([(str(n), one) for n, one in enumerate(numbers)])))
+        assert {key: scala.read_integer(one) for key, one in scala.read_map_entries(back, scala.Budget())} == {
+            str(n): n for n in range(size)
+        }
+    assert scala.read_option(reader.deserialize(writer.serialize(builder.scala_option(None, False)))) is None
+    assert scala.read_option(reader.deserialize(writer.serialize(builder.scala_option("x", True)))) == "x"
+    assert scala.read_duration_s(reader.deserialize(writer.serialize(builder.scala_duration(120)))) == 120.0
+    assert scala.read_boolean(reader.deserialize(writer.serialize(builder.java_boolean(True)))) is True
     module = "org.apache.spark.deploy.ExecutorState$"
-    assert scala.enumeration(reader.read(writer.write(builder.enumeration(module, 5))), module) == 5
-    assert scala.module(reader.read(writer.write(builder.module(module)))) == module
-    assert scala.exception(reader.read(writer.write(builder.exception("boom")))) == "boom"
+    assert scala.read_enum_id(reader.deserialize(writer.serialize(builder.scala_enum_value(module, 5))), module) == 5
+    assert scala.singleton_class_name(reader.deserialize(writer.serialize(builder.scala_singleton(module)))) == module
+    assert scala.read_exception_message(reader.deserialize(writer.serialize(builder.java_exception("boom")))) == "boom"
 
 
 def test_built_collections_match_recordings() -> None:
     """Lists and maps have exactly the form that Scala writes."""
     from spark_messages import differences
 
-    for version, line in (("2.12", LINES.all()[0]), ("2.13", LINES.newest)):
+    for version, line in (("2.12", LINES.all_versions()[0]), ("2.13", LINES.newest_version)):
         builder = Builder(line)
         for size in (0, 1, 5):
-            recorded = reader.read(RECORDED[f"seq-immutable.List-{size}-{version}"])
-            assert differences(builder.sequence([builder.integer(n) for n in range(size)]), recorded) == []
+            recorded = reader.deserialize(RECORDED[f"seq-immutable.List-{size}-{version}"])
+            assert differences(builder.scala_list([builder.java_integer(n) for n in range(size)]), recorded) == []
         for size in (0, 1, 2, 3, 4):
-            recorded = reader.read(RECORDED[f"map-immutable.Map-{size}-{version}"])
-            assert differences(builder.mapping([(f"k{n}", builder.integer(n)) for n in range(size)]), recorded) == []
-        recorded = reader.read(RECORDED[f"map-immutable.Map-5-{version}"])
-        order = [(key, scala.number(value)) for key, value in scala.pairs(recorded, scala.Budget())]
-        assert differences(builder.mapping([(key, builder.integer(value)) for key, value in order]), recorded) == []
+            recorded = reader.deserialize(RECORDED[f"map-immutable.Map-{size}-{version}"])
+            assert differences(builder.scala_map([(f"k{n}", builder.java_integer(n)) for n in range(size)]), recorded) == []
+        recorded = reader.deserialize(RECORDED[f"map-immutable.Map-5-{version}"])
+        order = [(key, scala.read_integer(value)) for key, value in scala.read_map_entries(recorded, scala.Budget())]
+        assert differences(builder.scala_map([(key, builder.java_integer(value)) for key, value in order]), recorded) == []
 
 
 def test_null_is_read_as_the_default_value() -> None:
-    assert (scala.text(None), scala.number(None), scala.boolean(None), scala.option(None)) == ("", 0, False, None)
-    assert list(scala.sequence(None, scala.Budget())) == list(scala.pairs(None, scala.Budget())) == []
+    assert (scala.read_string(None), scala.read_integer(None), scala.read_boolean(None), scala.read_option(None)) == ("", 0, False, None)
+    assert list(scala.read_sequence(None, scala.Budget())) == list(scala.read_map_entries(None, scala.Budget())) == []
 
 
 def thing(name: str, **values: Node) -> JavaObject:
@@ -141,7 +143,7 @@ BROKEN: dict[str, Node] = {
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_sequences(name: str) -> None:
     with pytest.raises(MessageError):
-        scala.sequence(BROKEN[name], scala.Budget())
+        scala.read_sequence(BROKEN[name], scala.Budget())
 
 
 BROKEN_MAPS: dict[str, Node] = {
@@ -159,41 +161,41 @@ BROKEN_MAPS: dict[str, Node] = {
 @pytest.mark.parametrize("name", BROKEN_MAPS)
 def test_broken_maps(name: str) -> None:
     with pytest.raises(MessageError):
-        list(scala.pairs(BROKEN_MAPS[name], scala.Budget()))
+        list(scala.read_map_entries(BROKEN_MAPS[name], scala.Budget()))
 
 
 def test_unknown_collections_are_named() -> None:
     with pytest.raises(MessageError, match=r"scala\.collection\.immutable\.TreeMap is not a supported Map"):
-        scala.pairs(thing("scala.collection.immutable.TreeMap"), scala.Budget())
+        scala.read_map_entries(thing("scala.collection.immutable.TreeMap"), scala.Budget())
     with pytest.raises(MessageError, match=r"scala\.collection\.immutable\.Queue is not a supported Seq"):
-        scala.sequence(thing("scala.collection.immutable.Queue"), scala.Budget())
+        scala.read_sequence(thing("scala.collection.immutable.Queue"), scala.Budget())
 
 
-def test_value_of_another_enumeration_is_rejected(line: SparkVersion = LINES.newest) -> None:
-    node = Builder(line).enumeration("org.apache.spark.deploy.ExecutorState$", 1)
+def test_value_of_another_enumeration_is_rejected(line: SparkVersion = LINES.newest_version) -> None:
+    node = Builder(line).scala_enum_value("org.apache.spark.deploy.ExecutorState$", 1)
     with pytest.raises(MessageError, match=r"expected a value of .*DriverState\$, got a value of .*ExecutorState\$"):
-        scala.enumeration(node, "org.apache.spark.deploy.master.DriverState$")
+        scala.read_enum_id(node, "org.apache.spark.deploy.master.DriverState$")
     with pytest.raises(MessageError):
-        scala.enumeration("RUNNING", "org.apache.spark.deploy.ExecutorState$")
+        scala.read_enum_id("RUNNING", "org.apache.spark.deploy.ExecutorState$")
 
 
 def test_numbers_are_type_checked() -> None:
     for wrong in (True, 1.0, "1", 1 << 31, -(1 << 31) - 1, thing("java.lang.Integer", value=True), thing("java.lang.Integer")):
         with pytest.raises(MessageError):
-            scala.number(wrong)
-    assert scala.number(thing("java.lang.Long", value=1 << 40), 64) == 1 << 40
+            scala.read_integer(wrong)
+    assert scala.read_integer(thing("java.lang.Long", value=1 << 40), 64) == 1 << 40
     for wrong in (1, "true", thing("java.lang.Boolean", value=1)):
         with pytest.raises(MessageError):
-            scala.boolean(wrong)
+            scala.read_boolean(wrong)
     with pytest.raises(MessageError):
-        scala.seconds(thing("scala.concurrent.duration.FiniteDuration", length=1, unit=JavaEnum(OBJECTS, "YEARS")))
+        scala.read_duration_s(thing("scala.concurrent.duration.FiniteDuration", length=1, unit=JavaEnum(OBJECTS, "YEARS")))
 
 
 def test_exceptions() -> None:
     throwable = ClassDesc("java.lang.Throwable", 1, 3)
     refused = JavaObject(ClassDesc("java.io.IOException", 1, 2, (), throwable), [ClassData({"detailMessage": "no"}), ClassData()])
-    assert scala.exception(refused) == "java.io.IOException: no"
+    assert scala.read_exception_message(refused) == "java.io.IOException: no"
     refused.data[0].values["detailMessage"] = None
-    assert scala.exception(refused) == "java.io.IOException"
+    assert scala.read_exception_message(refused) == "java.io.IOException"
     with pytest.raises(MessageError):
-        scala.exception(thing("java.lang.String"))
+        scala.read_exception_message(thing("java.lang.String"))

@@ -10,8 +10,8 @@ from suid_classes import EXPECTED, NAMES, class_file, compiled
 from sparkd.rpc.java.graph import Field
 from sparkd.rpc.suid import compute
 from sparkd.rpc.suid.classfile import ClassFile, parse
-from sparkd.rpc.suid.compute import ClassInfo, Unresolved, class_info, compute_suid, declared_suid
-from sparkd.rpc.suid.tables import platform
+from sparkd.rpc.suid.compute import ClassInfo, Unresolved, compute_class_info, compute_suid, declared_suid
+from sparkd.rpc.suid.tables import load_jdk_table
 
 
 def find(name: str) -> ClassFile | None:
@@ -21,12 +21,12 @@ def find(name: str) -> ClassFile | None:
 
 def info(data: bytes, *others: bytes) -> ClassInfo | None:
     known = {cls.name: cls for cls in map(parse, others)}
-    return class_info(parse(data), known.get, platform())
+    return compute_class_info(parse(data), known.get, load_jdk_table())
 
 
 @pytest.mark.parametrize("name", sorted(EXPECTED))
 def test_result_matches_java(name: str) -> None:
-    assert class_info(parse(compiled(name)), find, platform()) == EXPECTED[name]
+    assert compute_class_info(parse(compiled(name)), find, load_jdk_table()) == EXPECTED[name]
 
 
 def test_members_that_affect_the_suid() -> None:
@@ -50,7 +50,7 @@ def test_the_order_of_members_and_interfaces_does_not_matter() -> None:
     cls = parse(compiled("Plain"))
     turned = dataclasses.replace(cls, fields=cls.fields[::-1], methods=cls.methods[::-1], interfaces=cls.interfaces[::-1])
     assert compute_suid(turned) == compute_suid(cls)
-    assert class_info(turned, find, platform()) == EXPECTED["Plain"]
+    assert compute_class_info(turned, find, load_jdk_table()) == EXPECTED["Plain"]
 
 
 def test_declared_suid_takes_precedence() -> None:
@@ -64,7 +64,7 @@ def test_declared_suid_takes_precedence() -> None:
 @pytest.mark.parametrize(("name", "why"), [("Secret", "not a compile-time constant"), ("Persistent", "serialPersistentFields")])
 def test_values_computed_at_run_time_are_unresolved(name: str, why: str) -> None:
     with pytest.raises(Unresolved, match=why):
-        class_info(parse(compiled(name)), find, platform())
+        compute_class_info(parse(compiled(name)), find, load_jdk_table())
 
 
 def test_serializability_is_inherited() -> None:

@@ -20,7 +20,7 @@ SINCE_4 = {"KillAllDriversResponse", "RequestClearCompletedDriversAndApps$", "Re
 
 @pytest.mark.parametrize("line", SHIPPED)
 def test_every_listed_class_is_present_or_marked_absent(line: str) -> None:
-    table = tables.shipped(line)
+    table = tables.load_bundled_table(line)
     assert table.line == line and table.release.startswith(f"{line}.")
     assert table.scala == ("2.12" if line in ("3.4", "3.5") else "2.13")
     wanted = set(classes.SPARK + classes.SCALA)
@@ -32,14 +32,14 @@ def test_every_listed_class_is_present_or_marked_absent(line: str) -> None:
 @pytest.mark.parametrize("line", SHIPPED)
 def test_tables_are_valid_and_in_the_generator_format(line: str) -> None:
     text = (resources.files("sparkd.rpc.suid") / "tables" / f"{line}.json").read_text()
-    assert tables.dump(tables.load(text)) == text
-    for info in tables.shipped(line).classes.values():
+    assert tables.serialize_table(tables.parse_table(text)) == text
+    for info in tables.load_bundled_table(line).classes.values():
         assert [field.code in "L[" for field in info.fields] == sorted(field.code in "L[" for field in info.fields)
         assert all((field.signature[:1] == field.code) == (field.code in "L[") for field in info.fields)
 
 
 def test_jdk_table_is_complete() -> None:
-    platform = tables.platform()
+    platform = tables.load_jdk_table()
     assert set(classes.PLATFORM) <= set(platform.classes)
     assert {"java.lang.Object", "java.lang.Comparable"} <= platform.others and not platform.others & set(platform.classes)
     boxed = platform.classes["java.lang.Integer"]
@@ -50,7 +50,7 @@ def test_jdk_table_is_complete() -> None:
 
 @pytest.mark.parametrize("line", SHIPPED)
 def test_message_fields_match_the_java_classes_in_every_version(line: str) -> None:
-    named = SparkVersions().named(line)
+    named = SparkVersions().find_version_by_name(line)
     assert named
     seen = 0
     for kind in vars(messages).values():
@@ -58,12 +58,12 @@ def test_message_fields_match_the_java_classes_in_every_version(line: str) -> No
             continue
         java: str = kind.java
         if line in ("3.4", "3.5") and java.removeprefix(DEPLOY) in SINCE_4:
-            assert not named.has(java)
+            assert not named.has_class(java)
             continue
         seen += 1
         mine = {part[0] + "".join(word.title() for word in part[1:]) for part in (f.name.split("_") for f in fields(kind))}
         if java.startswith(DEPLOY):
-            assert {field.name for field in named.info(java).fields} == mine, java
+            assert {field.name for field in named.class_metadata(java).fields} == mine, java
     assert seen >= 38
 
 
@@ -85,7 +85,7 @@ SEEN = {
 
 
 def test_suids_match_observed_values() -> None:
-    old, new = tables.shipped("3.5").classes, tables.shipped("4.0").classes
+    old, new = tables.load_bundled_table("3.5").classes, tables.load_bundled_table("4.0").classes
     assert {name: (old[name].suid, new[name].suid) for name in SEEN} == SEEN
 
 
@@ -93,7 +93,7 @@ def test_classes_that_distinguish_spark_4_versions() -> None:
     """suid/lines.py documents these differences. A new table that changes them also changes which versions a master can detect."""
 
     def differing(one: str, other: str) -> set[str]:
-        first, second = tables.shipped(one).classes, tables.shipped(other).classes
+        first, second = tables.load_bundled_table(one).classes, tables.load_bundled_table(other).classes
         return {name.rpartition(".")[2] for name in first if name.startswith("org.") and second[name].suid != first[name].suid}
 
     assert differing("4.0", "4.1") == {"ResourceProfile", "RpcEndpointRef", "SparkException", "SparkUserAppException"}
@@ -102,14 +102,14 @@ def test_classes_that_distinguish_spark_4_versions() -> None:
 
 
 def valid() -> dict[str, Any]:
-    text = tables.dump(Table("9.9", "9.9.1", "2.13", {"a.jar": "00"}, frozenset({"x.Y"}), {}))
+    text = tables.serialize_table(Table("9.9", "9.9.1", "2.13", {"a.jar": "00"}, frozenset({"x.Y"}), {}))
     raw: dict[str, Any] = json.loads(text)
     return raw | {"classes": {"a.B": [5, 2, "a.C", {"id": "I"}], "a.C": [6, 2, "java.lang.Exception", {"x": "[J"}]}}
 
 
 def test_table_round_trips() -> None:
-    table = tables.load(json.dumps(valid()))
-    assert tables.load(tables.dump(table)).same_classes(table)
+    table = tables.parse_table(json.dumps(valid()))
+    assert tables.parse_table(tables.serialize_table(table)).has_same_classes(table)
     assert (table.release, table.jars, table.absent) == ("9.9.1", {"a.jar": "00"}, frozenset({"x.Y"})) and set(table.classes) == {
         "a.B",
         "a.C",
@@ -141,10 +141,10 @@ def test_table_round_trips() -> None:
 )
 def test_damaged_tables(change: dict[str, Any]) -> None:
     with pytest.raises(TableError):
-        tables.load(json.dumps(valid() | change))
+        tables.parse_table(json.dumps(valid() | change))
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "null", "\xff", "[" * 100_000])
 def test_invalid_table_is_rejected(text: str) -> None:
     with pytest.raises(TableError):
-        tables.load(text)
+        tables.parse_table(text)

@@ -34,7 +34,7 @@ def drain(world, clock="01:00", day=1, failing=()):
     """Run all queued runs. The runs for the `failing` dates fail."""
     while True:
         world.at(clock, day)
-        active = [driver for driver in world.drivers() if not driver.state.final]
+        active = [driver for driver in world.drivers() if not driver.state.is_final]
         if not active:
             return
         (driver,) = active

@@ -39,10 +39,10 @@ NOW_S = seconds("2027-01-03T00:00Z")
     ],
 )
 def test_occurrences(expression, zone, start, expected):
-    cron.validate(expression, zone, seconds(start))
-    times = cron.next_times(expression, zone, seconds(start), len(expected.split()))
-    assert [cron.local_time(zone, time).isoformat(timespec="minutes") for time in times] == expected.split()
-    assert cron.latest_due(expression, zone, seconds(start), times[-1]) == times[-1]
+    cron.validate_expression(expression, zone, seconds(start))
+    times = cron.next_occurrences(expression, zone, seconds(start), len(expected.split()))
+    assert [cron.to_local_time(zone, time).isoformat(timespec="minutes") for time in times] == expected.split()
+    assert cron.latest_due_occurrence_s(expression, zone, seconds(start), times[-1]) == times[-1]
 
 
 @pytest.mark.parametrize(
@@ -64,29 +64,29 @@ def test_occurrences(expression, zone, start, expected):
 )
 def test_an_invalid_expression_is_rejected_with_an_example(expression):
     with pytest.raises(cron.CronError, match=r'"0 2 \* \* \*" means'):
-        cron.validate(expression, "UTC", NOW_S)
+        cron.validate_expression(expression, "UTC", NOW_S)
 
 
 @pytest.mark.parametrize("zone", ["localtime", "Europe/Berln", "europe/berlin", "", "../zones"])
 def test_an_unknown_zone_is_rejected_with_an_example(zone):
     with pytest.raises(cron.CronError, match=f"such as {BERLIN}"):
-        cron.validate("0 2 * * *", zone, NOW_S)
+        cron.validate_expression("0 2 * * *", zone, NOW_S)
 
 
 @given(st.lists(st.text("0159*/,-#LW?", min_size=1, max_size=5), min_size=5, max_size=5))
 def test_any_expression_is_rejected_or_has_an_occurrence(fields):
     expression = " ".join(fields)
     try:
-        cron.validate(expression, BERLIN, NOW_S)
+        cron.validate_expression(expression, BERLIN, NOW_S)
     except cron.CronError:
         return
-    assert cron.next_after(expression, BERLIN, NOW_S) > NOW_S
+    assert cron.next_occurrence_s(expression, BERLIN, NOW_S) > NOW_S
 
 
 def test_a_year_of_missed_minutes_needs_few_evaluations():
-    cron.next_after.cache_clear()
-    assert cron.latest_due("* * * * *", BERLIN, NOW_S - 365 * 86400, NOW_S + 30) == NOW_S
-    assert cron.next_after.cache_info().misses < 30
+    cron.next_occurrence_s.cache_clear()
+    assert cron.latest_due_occurrence_s("* * * * *", BERLIN, NOW_S - 365 * 86400, NOW_S + 30) == NOW_S
+    assert cron.next_occurrence_s.cache_info().misses < 30
 
 
 @pytest.mark.parametrize(
@@ -111,31 +111,31 @@ def test_an_invalid_time_is_rejected(text):
 @pytest.mark.parametrize("expression", ["0 0 2 ? * 2-6", "0 2 ? * 2-6", "0 0 2 ? * 6#3 *", "0 2 ? * 6L *", "0 0 2 * * 2"])
 def test_a_weekday_number_of_quartz_is_explained(expression):
     with pytest.raises(cron.CronError, match="1 is Sunday"):
-        cron.validate(expression, "UTC", NOW_S)
+        cron.validate_expression(expression, "UTC", NOW_S)
 
 
 @pytest.mark.parametrize("expression", ["0 0 2 ? * MON-FRI", "0 0 2 1 6 ?", "0 0 2 ? * FRI#3", "0 2 1 * ? 2027"])
 def test_an_expression_of_quartz_without_a_weekday_number_needs_only_five_fields(expression):
     with pytest.raises(cron.CronError, match="needs five fields"):
-        cron.validate(expression, "UTC", NOW_S)
+        cron.validate_expression(expression, "UTC", NOW_S)
 
 
 @pytest.mark.parametrize("weekday", ["MON/2", "1/2", "0,1/2"])
 def test_a_step_in_the_weekday_needs_a_range(weekday):
     with pytest.raises(cron.CronError, match="MON-FRI/2"):
-        cron.validate(f"0 2 * * {weekday}", "UTC", NOW_S)
+        cron.validate_expression(f"0 2 * * {weekday}", "UTC", NOW_S)
 
 
 @pytest.mark.parametrize(("weekday", "day"), [("MON-FRI/2", "01-04"), ("FRI#3", "01-15"), ("5L", "01-29")])
 def test_the_weekdays_that_the_errors_suggest_are_valid(weekday, day):
-    cron.validate(f"0 2 * * {weekday}", "UTC", NOW_S)
-    assert cron.next_after(f"0 2 * * {weekday}", "UTC", NOW_S) == seconds(f"2027-{day}T02:00Z")
+    cron.validate_expression(f"0 2 * * {weekday}", "UTC", NOW_S)
+    assert cron.next_occurrence_s(f"0 2 * * {weekday}", "UTC", NOW_S) == seconds(f"2027-{day}T02:00Z")
 
 
 @pytest.mark.parametrize("zone", ["America/Nuuk", "America/Santiago", "America/Havana", BERLIN])
 @pytest.mark.parametrize("expression", ["30 23 * * *", "0 0 * * *", "30 0 * * *", "30 2 * * *"])
 def test_a_daily_expression_gives_each_date_once_through_all_gaps(zone, expression):
-    times = list(cron.between(expression, zone, *cron.parse_period(expression, zone, "2027-01-01..2027-12-31")))
-    days = [cron.date_of(expression, zone, unix_s) for unix_s in times]
+    times = list(cron.occurrences_in_range(expression, zone, *cron.parse_period(expression, zone, "2027-01-01..2027-12-31")))
+    days = [cron.occurrence_date(expression, zone, unix_s) for unix_s in times]
     assert days == [date(2027, 1, 1) + timedelta(days=number) for number in range(365)]
     assert [cron.parse_occurrence(expression, zone, day.isoformat()) for day in days] == times

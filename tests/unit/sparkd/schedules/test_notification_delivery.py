@@ -34,7 +34,7 @@ def world(stopped_world, hook, monkeypatch, caplog):
     world = stopped_world
     caplog.set_level(logging.DEBUG)
     monkeypatch.setattr(notifications, "CHECK_S", NEVER_S)
-    monkeypatch.setattr(notifications, "boot_s", lambda: world.now_s)
+    monkeypatch.setattr(notifications, "seconds_since_boot", lambda: world.now_s)
     world.changes["notification_urls_file"] = world.directory / "urls"
     write_urls(world.directory / "urls", team=hook.url)
     world.start()
@@ -57,7 +57,7 @@ def send(world, wait=True):
     """Start the requests that are due, and return their number."""
 
     async def check():
-        tasks = world.leader.notifications.check()
+        tasks = world.leader.notifications.start_due_deliveries()
         await asyncio.gather(*(tasks if wait else ()))
         await world.leader.barrier()
         return len(tasks)
@@ -98,7 +98,7 @@ def test_failed_missed_and_killed_runs_are_reported_once(world, hook):
 
 
 def test_a_backfill_reports_its_failure_but_not_the_missed_range_again(world, hook, monkeypatch):
-    monkeypatch.setattr("sparkd.schedules.notifications.describe_cause", lambda *_: "wrong: s3cr3t")
+    monkeypatch.setattr("sparkd.schedules.notifications.describe_failure_cause", lambda *_: "wrong: s3cr3t")
     deploy(world)
     world.at("02:00", day=4)
     world.finish()
@@ -273,8 +273,10 @@ def test_notifications_are_rejected_while_an_older_master_could_lead(world, monk
 
 
 def test_an_older_leader_gets_the_field_only_if_it_is_set(world, monkeypatch):
-    read_body = api._Api._body
-    monkeypatch.setattr(api._Api, "_body", lambda self, request, known, *more: read_body(self, request, known - {"notify"}, *more))
+    read_body = api._Api._read_json_body
+    monkeypatch.setattr(
+        api._Api, "_read_json_body", lambda self, request, known, *more: read_body(self, request, known - {"notify"}, *more)
+    )
     world.fail_over()
     with pytest.raises(Refused, match="does not support --notify"):
         deploy(world)

@@ -23,14 +23,14 @@ def test_each_result_that_did_not_finish_enters_the_outbox_once():
     states = ("FINISHED", "", "FAILED", "ERROR", "KILLED", "UNKNOWN", "MISSED")
     stored = replace(NIGHTLY, results=(FAILED, Result(TONIGHT_S, "", "driver-2")))
     results = (FAILED, *(Result(TONIGHT_S, state, f"driver-{number}") for number, state in enumerate(states) if number != 1))
-    filled = notifications.fill_outbox(stored, replace(stored, results=(*results, Result(TONIGHT_S, "", "driver-9"))))
+    filled = notifications.add_failures_to_outbox(stored, replace(stored, results=(*results, Result(TONIGHT_S, "", "driver-9"))))
     assert [(result.driver_id, result.state) for result in filled.outbox] == [(f"driver-{n}", states[n]) for n in range(2, 7)]
-    assert notifications.fill_outbox(filled, replace(filled, results=results)).outbox == filled.outbox
+    assert notifications.add_failures_to_outbox(filled, replace(filled, results=results)).outbox == filled.outbox
 
 
 def test_a_full_outbox_drops_its_oldest_entry():
     stored = replace(NIGHTLY, outbox=tuple(Result(number, "MISSED") for number in range(MAX_OUTBOX)))
-    assert notifications.fill_outbox(stored, replace(stored, results=(FAILED,))).outbox == (*stored.outbox[1:], FAILED)
+    assert notifications.add_failures_to_outbox(stored, replace(stored, results=(FAILED,))).outbox == (*stored.outbox[1:], FAILED)
 
 
 def test_the_delay_doubles_up_to_five_minutes():
@@ -56,13 +56,13 @@ def test_the_delay_doubles_up_to_five_minutes():
     ids=lambda value: str(value)[:30],
 )
 def test_a_cause_hides_the_submissions_values(submission, cause, expected):
-    assert notifications.redact_cause(cause, submission) == expected
+    assert notifications.redact_failure_cause(cause, submission) == expected
 
 
 def test_stderr_is_quoted_only_if_the_runs_variables_are_known():
     driver = Driver("driver-1", 1, DriverDescription("command"), 5000, DriverState.FAILED)
-    assert notifications.shows_stderr(replace(NIGHTLY, deployed_ms=4000), driver)
-    assert not notifications.shows_stderr(replace(NIGHTLY, deployed_ms=6000), driver)
+    assert notifications.may_quote_stderr(replace(NIGHTLY, deployed_ms=4000), driver)
+    assert not notifications.may_quote_stderr(replace(NIGHTLY, deployed_ms=6000), driver)
 
 
 def test_the_last_exception_is_complete_and_has_its_root_cause():

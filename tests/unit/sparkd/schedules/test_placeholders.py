@@ -13,7 +13,7 @@ from sparkd.http.descriptions import BadDescription, parse_description
 from sparkd.schedules import cron, placeholders
 
 DAY = date(2027, 3, 29)  # The day after the clocks went forward.
-MOMENT = cron.local_time("Europe/Berlin", 1806274800)
+MOMENT = cron.to_local_time("Europe/Berlin", 1806274800)
 
 
 @pytest.mark.parametrize(
@@ -31,16 +31,16 @@ MOMENT = cron.local_time("Europe/Berlin", 1806274800)
     ],
 )
 def test_a_placeholder_is_filled(argument, expected):
-    assert placeholders.problem([argument]) == ""
-    assert placeholders.fill([argument], DAY, MOMENT) == (expected,)
+    assert placeholders.validate_placeholders([argument]) == ""
+    assert placeholders.fill_placeholders([argument], DAY, MOMENT) == (expected,)
 
 
 @pytest.mark.parametrize(
     "argument", ['{"scheduled": true}', '{ "scheduled_date": 1 }', "{scheduler}", "{schedule: daily}", "${SPARKD_SCHEDULED_DATE}", "{}"]
 )
 def test_other_braces_stay_text(argument):
-    assert placeholders.problem([argument]) == ""
-    assert placeholders.fill([argument], DAY, MOMENT) == (argument,)
+    assert placeholders.validate_placeholders([argument]) == ""
+    assert placeholders.fill_placeholders([argument], DAY, MOMENT) == (argument,)
 
 
 @pytest.mark.parametrize(
@@ -54,14 +54,14 @@ def test_other_braces_stay_text(argument):
     ],
 )
 def test_a_near_miss_is_rejected(argument):
-    assert "the placeholder" in placeholders.problem(["load", argument])
+    assert "the placeholder" in placeholders.validate_placeholders(["load", argument])
 
 
 @given(st.lists(st.sampled_from(["{", "}", "$", " ", "scheduled_date", "-1", ":", "%Y", "%", "a", '"']), max_size=12))
 def test_no_accepted_argument_keeps_the_start_of_a_placeholder(parts):
     argument = "".join(parts)
-    if not placeholders.problem([argument]):
-        assert "{scheduled_date" not in placeholders.fill([argument], DAY, MOMENT)[0]
+    if not placeholders.validate_placeholders([argument]):
+        assert "{scheduled_date" not in placeholders.fill_placeholders([argument], DAY, MOMENT)[0]
 
 
 def test_a_master_that_knows_no_formats_rejects_the_stored_job(world):
@@ -77,7 +77,7 @@ def test_a_master_that_knows_no_formats_rejects_the_stored_job(world):
 def test_a_stored_near_miss_keeps_running_and_fails_the_schedules_check(world):
     world.deploy()
     stored = replace(world.leader.cluster().schedules["nightly"], submission=JOB | {"argv": ["load", "{scheduled_date:yyyy}"]})
-    world.post(events.ChangeSchedule("nightly", stored))
+    world.post_event(events.ChangeSchedule("nightly", stored))
     world.at("02:00")
     assert world.drivers()[0].description.argv == ("load", "{scheduled_date:yyyy}")
     assert world.problems() == {"schedule_placeholder": False}

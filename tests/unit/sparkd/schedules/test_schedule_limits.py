@@ -61,12 +61,12 @@ def test_after_the_limit_is_lowered_only_a_larger_update_is_rejected(world):
 
 def test_a_full_history_fits_into_the_reserve(world):
     world.deploy()
-    reserved = limits.reserved_bytes(world.leader.cluster().schedules["nightly"])
+    reserved = limits.reserved_state_store_bytes(world.leader.cluster().schedules["nightly"])
     for day in range(1, history.MAX_RESULTS + 3):
         assert world.at("02:00", day)[-1] == time_of("02:00", day)
         world.finish("FAILED")
     schedule = world.leader.cluster().schedules["nightly"]
-    assert limits.record_size(schedule) <= limits.reserved_bytes(schedule) == reserved
+    assert limits.record_size_bytes(schedule) <= limits.reserved_state_store_bytes(schedule) == reserved
 
 
 def test_the_default_store_fits_the_largest_schedules():

@@ -91,6 +91,6 @@ def test_a_missing_line_deletes_no_schedule(world):
 
 
 def test_a_schedule_that_an_older_leader_has_erased_is_deleted(world):
-    world.post(events.ChangeSchedule("erased", Schedule("erased", NIGHTLY, "UTC", {}, removed_owner="carol")))
+    world.post_event(events.ChangeSchedule("erased", Schedule("erased", NIGHTLY, "UTC", {}, removed_owner="carol")))
     world.at("01:30")
     assert list(world.leader.cluster().schedules) == ["nightly"]

@@ -21,7 +21,7 @@ PAGE = "/schedule/?name=nightly"
 @pytest.fixture(autouse=True)
 def current_pages(stopped_world, monkeypatch):
     """Build each page anew, at the simulated time."""
-    monkeypatch.setattr(master_pages, "wall_ms", lambda: int(1000 * stopped_world.now_s))
+    monkeypatch.setattr(master_pages, "unix_time_ms", lambda: int(1000 * stopped_world.now_s))
     monkeypatch.setattr(master_pages, "SAME_S", 0)
     monkeypatch.setattr(master_pages, "REST_FACTOR", 0)
 
@@ -121,7 +121,7 @@ def test_the_chart_has_a_bar_for_each_run_in_order_of_scheduled_time(world):
     schedule = world.leader.cluster().schedules["nightly"]
     durations = iter((30_000, None, 120_000, 60_000, None))
     results = tuple(replace(result, duration_ms=next(durations)) for result in schedule.results)
-    world.post(events.ChangeSchedule("nightly", replace(schedule, results=results)))
+    world.post_event(events.ChangeSchedule("nightly", replace(schedule, results=results)))
     pattern = r'<li class="run-(\w+)".*?aria-label="([^"]+)".*?height="([\d.]+)%"/></svg><b aria-hidden="true">(.)'
     active, *ended = re.findall(pattern, world.read_page(PAGE), re.DOTALL)
     assert active[0] == "active" and active[1].startswith("2027-01-04 02:00 +00:00: RUNNING")

@@ -172,7 +172,7 @@ def test_the_history_keeps_30_results_and_outlasts_the_drivers_records(world):
         world.at("02:00", day)
         world.finish()
     world.at("03:00", day=32)
-    world.run(world.leader.clear())
+    world.run(world.leader.clear_completed())
     world.fail_over()
     assert world.history() == [(time_of("02:00", day), "FINISHED") for day in range(3, 33)]
 
@@ -185,7 +185,7 @@ def test_a_client_cannot_use_the_request_id_of_a_run(world):
 def test_an_expression_that_cannot_be_evaluated_blocks_only_its_schedule(world, damage):
     world.deploy()
     world.deploy(name="broken")
-    world.post(events.ChangeSchedule("broken", replace(world.leader.cluster().schedules["broken"], **damage)))
+    world.post_event(events.ChangeSchedule("broken", replace(world.leader.cluster().schedules["broken"], **damage)))
     cluster = world.leader.cluster()
     assert world.at("02:00") == [TONIGHT]
     assert world.leader.cluster() is cluster

@@ -11,7 +11,7 @@ from polling import until
 from schedule_world import ADA, BOB, JOB, NIGHTLY, OLGA, SHARED, VERA, time_of
 
 from sparkd.client import Refused, Uploads, addresses, request
-from sparkd.config.supplied_secrets import fingerprints
+from sparkd.config.supplied_secrets import fingerprint_host_secrets
 from sparkd.coordination import backup, backup_rotation
 from sparkd.coordination.epoch import ClusterIdRecord
 from sparkd.coordination.zookeeper import snapshot
@@ -53,7 +53,7 @@ def test_a_restored_schedule_starts_nothing_until_a_user_confirms_it(world, acti
 def test_a_complete_snapshot_or_an_untouched_backup_starts_the_newest_occurrence(world):
     world.deploy()
     saved = world.backup()
-    world.restore(replace(saved, raws=backup.with_origin(saved)), outdated=False)
+    world.restore(replace(saved, raws=backup.records_with_backup_time(saved)), outdated=False)
     assert world.at("12:00", day=90) == [time_of("02:00", 90)]
 
 
@@ -65,12 +65,12 @@ def test_a_store_with_only_a_schedule_is_in_use(world, tmp_path):
     empty = meta_records()
     world.deploy()
     used = meta_records()
-    assert (backup.blockers(empty, "other"), backup.blockers(used, "other")) == ([], ["schedule-nightly"])
-    assert [snapshot.is_empty(ClusterIdRecord("c"), snapshot.kinds_of(one.raws)) for one in (empty, used)] == [True, False]
-    assert snapshot.Snapshot("c", 1, 1, True, 0, dict(used.raws)).used
-    assert "schedules: nightly" in backup.summary(backup.decode(backup.encode(used)))
-    backup_rotation.rotate(tmp_path / "backups", used, keep=1)
-    backup_rotation.rotate(tmp_path / "backups", replace(empty, made_ms=used.made_ms + 86_400_000), keep=1)
+    assert (backup.find_restore_blockers(empty, "other"), backup.find_restore_blockers(used, "other")) == ([], ["schedule-nightly"])
+    assert [snapshot.is_cluster_empty(ClusterIdRecord("c"), snapshot.record_kinds(one.raws)) for one in (empty, used)] == [True, False]
+    assert snapshot.Snapshot("c", 1, 1, True, 0, dict(used.raws)).has_workload_records
+    assert "schedules: nightly" in backup.format_summary(backup.decode(backup.encode(used)))
+    backup_rotation.save_and_rotate_backups(tmp_path / "backups", used, keep=1)
+    backup_rotation.save_and_rotate_backups(tmp_path / "backups", replace(empty, made_ms=used.made_ms + 86_400_000), keep=1)
     assert len(list(tmp_path.glob("backups/*.json"))) == 2
 
 
@@ -97,7 +97,7 @@ def expire_uploads(directory):
     """Delete the expired files as a master does whose leader lists no file as used."""
     for path in directory.glob("*"):
         os.utime(path, (0, 0))
-    store.Store(directory, UploadSettings()).refreshed()
+    store.Store(directory, UploadSettings()).record_refresh_and_delete_expired()
 
 
 @pytest.mark.parametrize("hard_links", [True, False])
@@ -114,7 +114,7 @@ def test_files_and_records_outlast_the_expiry_of_the_uploads(world, monkeypatch,
     world.stop()
     expire_uploads(world.directory / "m0/uploads")
     assert names_of_file(world) == [store.PINS]
-    assert not backup.missing_uploads(world.backup(), store.stored_hashes(world.directory / "m0/uploads"))
+    assert not backup.report_missing_uploads(world.backup(), store.stored_hashes(world.directory / "m0/uploads"))
     world.start()
     assert world.at("12:00", day=4) == ([] if paused else [time_of("02:00", 4)])
     download(world)
@@ -125,7 +125,7 @@ def download(world):
     """Download the file as a worker does."""
     incoming = store.Incoming(world.directory / "downloaded", DIGEST, len(DATA), durable=False)
     try:
-        transfer.download(world.leader.address().rest, None, SECRET, DIGEST, incoming, lambda: False)
+        transfer.download_file(world.leader.address().rest, None, SECRET, DIGEST, incoming, lambda: False)
     finally:
         incoming.close()
 
@@ -134,7 +134,7 @@ def test_a_standby_keeps_its_pins_through_a_refresh_that_omits_them(world):
     standby = world.start("m1")
     deploy_file(world)
     until(lambda: names_of_file(world, "m1") == [store.PINS, "uploads"])
-    headers = {"Authorization": transfer.authorization(SECRET, "POST", transfer.PATH)}
+    headers = {"Authorization": transfer.authorization_header(SECRET, "POST", transfer.PATH)}
     assert request(addresses(standby.address().rest)[0], "POST", transfer.PATH, {"files": {}, "last": True}, headers).status == 200
     assert store.PINS in names_of_file(world, "m1")
 
@@ -159,7 +159,7 @@ def test_one_copy_suffices_with_one_master(refreshing, world):
 
 def test_a_schedule_on_blank_masters_is_reported_and_a_deployment_repairs_it(refreshing, world):
     deploy_file(world)
-    assert "nightly" in backup.missing_uploads(world.backup(), set())[0]
+    assert "nightly" in backup.report_missing_uploads(world.backup(), set())[0]
     world.stop()
     world.start("blank")
     until(lambda: world.problems() == {"schedule_files": True})
@@ -212,7 +212,7 @@ def test_the_other_limits(world, monkeypatch):
         world.deploy(name="second")
     assert world.deploy()["healthy"]
     owned = replace(world.leader.cluster().schedules["nightly"], owner="ada", uploads=(Upload("file", "a", DIGEST, 51),))
-    assert "ada's schedules" in limits.problem(owned, {}, UploadSettings(), user_share_bytes=100, state_bytes=1 << 20)
+    assert "ada's schedules" in limits.validate_schedule_limits(owned, {}, UploadSettings(), user_share_bytes=100, state_bytes=1 << 20)
 
 
 @pytest.mark.parametrize("extra", [False, True], ids=["the default Python", "an additional Python"])
@@ -238,16 +238,16 @@ def test_a_run_gets_the_current_defaults_and_no_stored_secret(stopped_world):
     defaults.write_text("spark.driver.cores 4\nspark.sql.shuffle.partitions 8\n")
     world.changes |= {"defaults_file": defaults, "spark_auth": SparkAuth("the shared secret of Spark")}
     world.start()
-    world.register(secret_fingerprints=fingerprints({S3_KEY: "old-key"}, (), SECRET))
+    world.register(secret_fingerprints=fingerprint_host_secrets({S3_KEY: "old-key"}, (), SECRET))
     properties = {S3_KEY: "old-key", FROM_HOST_PROPERTY: S3_KEY, "spark.authenticate.secret": "the shared secret of Spark"}
     world.deploy(**PYTHON_JOB, cores=1, properties=properties)
-    world.register(secret_fingerprints=fingerprints({S3_KEY: "new-key"}, (), SECRET))
+    world.register(secret_fingerprints=fingerprint_host_secrets({S3_KEY: "new-key"}, (), SECRET))
     defaults.write_text("spark.driver.cores 4\nspark.sql.shuffle.partitions 64\n")
     world.fail_over()
     world.at("02:00")
     (driver,) = world.drivers()
     assert (driver.description.cores, driver.description.properties["spark.sql.shuffle.partitions"]) == (1, "64")
-    assert driver.description.inherits_defaults and S3_KEY not in driver.description.properties
+    assert driver.description.inherits_cluster_defaults and S3_KEY not in driver.description.properties
     assert [secret for secret in ("old-key", "new-key", "the shared secret") if secret in world.stored_text()] == []
 
 

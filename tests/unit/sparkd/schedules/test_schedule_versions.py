@@ -97,8 +97,8 @@ def test_each_run_keeps_its_version_its_duration_and_its_peak_memory(world, proj
     (project / "new.py").touch()
     deploy(world, project, capsys)
     (driver,) = world.drivers()
-    report = ProcessReport(driver.ref, "FINISHED", 1, 1024, seq=1, exit_code=0, usage=Usage(peak_memory_mb=345))
-    world.post(events.ProcessChanged(world.worker.id, report))
+    report = ProcessReport(driver.process_ref, "FINISHED", 1, 1024, seq=1, exit_code=0, usage=Usage(peak_memory_mb=345))
+    world.post_event(events.ProcessChanged(world.worker.id, report))
     world.at("02:00", day=2)
     world.fail_over()
 

@@ -20,12 +20,12 @@ from sparkd import cli
 from sparkd.client import submit_defaults
 from sparkd.commands.submit import command as submit
 from sparkd.config import files
-from sparkd.config.sources import gather
-from sparkd.coordination.inspect import hide
+from sparkd.config.sources import read_daemon_config
+from sparkd.coordination.inspect import redact_secrets
 from sparkd.core import codec
 from sparkd.core.entities import Driver
 from sparkd.core.values import ApplicationDescription, DriverDescription
-from sparkd.http.ui.formatting import command_line
+from sparkd.http.ui.formatting import format_redacted_command
 from sparkd.processes.launching import launch
 from sparkd.processes.launching.fetch import FetchError, fetch
 from sparkd.shared import secret_keys
@@ -59,10 +59,15 @@ def test_names_from_other_clients_and_stored_records_lose_the_query() -> None:
 def test_a_driver_is_shown_without_secrets(url: str) -> None:
     arguments = (url, "--account-key", "hidden", "--db-pass=hidden hidden", "a=1 b.apiKey='hidden hidden'", "jdbc:oracle:thin:a/hidden@db")
     description = DriverDescription("python", resource=url, arguments=arguments, properties={"spark.jars": url}, payload=b"hidden")
-    record = hide(codec.encode(description))
-    shown = (Driver("driver-1", 1, description, 0).title, launch.display_fields(description), command_line(arguments), record)
+    record = redact_secrets(codec.encode(description))
+    shown = (
+        Driver("driver-1", 1, description, 0).display_title,
+        launch.web_ui_fields(description),
+        format_redacted_command(arguments),
+        record,
+    )
     assert "hidden" not in str(shown) and "aGlkZGVu" not in str(record)
-    assert "hidden" not in artifacts.without_logins(f"pip cannot get {url} from the index") + artifacts.public_url(url)
+    assert "hidden" not in artifacts.redact_logins(f"pip cannot get {url} from the index") + artifacts.strip_url_secrets(url)
 
 
 @pytest.mark.parametrize("url", ["file://ada:hidden@h/job.py?hidden", "https://ada:[hidden]@127.0.0.1/job.py", "s3a://a:hidden/x@b/job.py"])
@@ -83,21 +88,21 @@ def test_the_output_of_bash_does_not_quote_a_private_script(text: str, tmp_path:
     script = private_file(tmp_path / "spark-env-secrets.sh", text)
     (tmp_path / "spark-env.sh").write_text(f". {script}\n")
     reported: list[str] = []
-    files.environment({"SPARK_CONF_DIR": str(tmp_path), "PATH": "/usr/bin:/bin"}, told=reported.append)
+    files.load_spark_env({"SPARK_CONF_DIR": str(tmp_path), "PATH": "/usr/bin:/bin"}, told=reported.append)
     assert f"{script}: " in str(reported) and "hidden" not in str(reported)
 
 
 def test_settings_and_their_errors_are_masked(tmp_path: Path) -> None:
     options = private_file(tmp_path / "secrets.opts", "-Dspark.master.ui.title=hidden hidden -Dspark.worker.timeout=hidden")
     given = f"@{options} -Dspark.sparkd.typo.apiKey=hidden -Dspark.ui.reverseProxyUrl=https://ada:hidden@h/?hidden"
-    found = gather("master", [], {"SPARK_MASTER_OPTS": given})
+    found = read_daemon_config("master", [], {"SPARK_MASTER_OPTS": given})
     assert len(found.problems) >= 2
-    assert "hidden" not in str((found.problems, found.notes, [setting.effective for setting in found.settings.values()]))
+    assert "hidden" not in str((found.problems, found.notes, [setting.display_value for setting in found.settings.values()]))
 
 
 def test_submit_does_not_quote_a_private_properties_file(tmp_path: Path) -> None:
     reported: list[str] = []
-    submit_defaults.load(
+    submit_defaults.load_host_properties(
         {"SPARK_CONF_DIR": str(tmp_path)}, str(private_file(tmp_path / "p", "spark.pem a\nhidden\n")), False, reported.append
     )
     assert reported and "hidden" not in str(reported)
@@ -143,7 +148,7 @@ def test_the_controller_warns_about_a_redirect_to_http(redirecting_url: str, mon
 
 @pytest.mark.parametrize("line", ["/etc/spark/spark-env-secrets.sh: line 3: hidden: command not found", "cannot read https://h/a?hidden"])
 def test_a_journal_excerpt_has_no_part_of_a_secret_script_and_no_query(line: str) -> None:
-    assert "hidden" not in excerpt.mask(line, ())
+    assert "hidden" not in excerpt.mask_secrets(line, ())
 
 
 def test_memory_for_a_long_list_of_assignments_is_linear():

@@ -50,7 +50,7 @@ class Master:
         self.env = SparkEnv(m.Address(HOST, 0), shipped(), self, OneLine(line))
 
     async def start(self, port: int = 0) -> Master:
-        self.server = await asyncio.start_server(self.env.serve, HOST, port)
+        self.server = await asyncio.start_server(self.env.serve_connection, HOST, port)
         self.env.me = m.Address(HOST, self.server.sockets[0].getsockname()[1])
         return self
 
@@ -60,7 +60,7 @@ class Master:
 
     @property
     def ref(self) -> m.Ref:
-        return self.env.ref("Master")
+        return self.env.endpoint_ref("Master")
 
     def send_message(self, message: m.Message) -> None:
         assert self.peer is not None
@@ -68,7 +68,7 @@ class Master:
 
     async def changed(self, port: int) -> Peer:
         """Send MasterChanged to the worker, as a Master does after it has recovered the worker from its store."""
-        peer = await self.env.dial(m.Address(HOST, port), line_of(self.line))
+        peer = await self.env.connect_to_peer(m.Address(HOST, port), line_of(self.line))
         peer.send("Worker", m.MasterChanged(self.ref, "http://ui"))
         return peer
 
@@ -79,10 +79,10 @@ class Master:
         await until(lambda: len(self.of(kind)) >= count)
         return self.of(kind)
 
-    def endpoints(self) -> Collection[str]:
+    def endpoint_names(self) -> Collection[str]:
         return ("Master",)
 
-    async def received(self, peer: Peer, endpoint: str, message: m.Message, stream: bytes) -> None:
+    async def handle_message(self, peer: Peer, endpoint: str, message: m.Message, stream: bytes) -> None:
         self.messages.append(message)
         if isinstance(message, m.RegisterWorker):
             self.peer = peer
@@ -91,11 +91,11 @@ class Master:
             elif self.mode != "silent":
                 self.send_message(m.RegisteredWorker(self.ref, "http://ui", message.master_address, self.mode == "knows"))
 
-    async def asked(self, peer: Peer, endpoint: str, message: m.Message, stream: bytes) -> bool | m.Failure | None:
+    async def handle_request(self, peer: Peer, endpoint: str, message: m.Message, stream: bytes) -> bool | m.Failure | None:
         self.messages.append(message)
         return self.answers if self.answers is not None else m.Failure("assertion failed")
 
-    def lost(self, peer: Peer) -> None:
+    def handle_disconnect(self, peer: Peer) -> None:
         pass
 
 
@@ -113,7 +113,7 @@ class Worker:
         self.side = ApacheMasters(where, self.on_message, self.on_lost, lambda: self.info, lambda: self.seen, lambda _: 7, SparkVersions())
 
     async def start(self) -> Worker:
-        self.server = await asyncio.start_server(self.side.serve, HOST, 0)
+        self.server = await asyncio.start_server(self.side.handle_incoming_connection, HOST, 0)
         self.info = replace(self.info, port=self.server.sockets[0].getsockname()[1])
         self.side.start()
         return self

@@ -15,7 +15,7 @@ from sparkd.rpc.spark import messages as sm
 def app(master: Master, app_id: str) -> Application:
     cluster = master.cluster()
     assert cluster is not None
-    found = cluster.application(app_id)
+    found = cluster.find_application(app_id)
     assert found is not None
     return found
 
@@ -42,12 +42,12 @@ class Intruder:
         parser = frames.Parser()
         while data := await reader.read(65536):
             parser.feed(data)
-            while (frame := parser.next()) is not None:
+            while (frame := parser.next_frame()) is not None:
                 self.messages.append(codec.decode(frames.parse_request(frame.body).stream, LINES)[0])
 
     def send(self, message: sm.Message) -> None:
-        stream = codec.encode(message, LINES.newest)
-        self.writer.write(frames.one_way_frame(frames.request_body(self.driver.env.me, None, "Master", stream)))
+        stream = codec.encode(message, LINES.newest_version)
+        self.writer.write(frames.encode_one_way_frame(frames.encode_request_body(self.driver.env.me, None, "Master", stream)))
 
     def register(self, description: sm.AppDescription) -> None:
-        self.send(sm.RegisterApplication(description, self.driver.env.ref("AppClient")))
+        self.send(sm.RegisterApplication(description, self.driver.env.endpoint_ref("AppClient")))

@@ -79,7 +79,7 @@ async def test_application_finishes_if_its_driver_acknowledges_during_dialling_a
     await until(lambda: app(second, app_id).state is ApplicationState.WAITING)
     await driver.stop()
     await until(lambda: app(second, app_id).state is ApplicationState.FINISHED)
-    assert second.figures()["drivers_unreachable"] == 0
+    assert second.metric_values()["drivers_unreachable"] == 0
 
 
 async def test_dialling_backs_off_if_the_peer_keeps_closing_the_connection(harness: GatewayHarness) -> None:
@@ -111,7 +111,7 @@ async def test_request_to_a_suspended_leader_is_answered_when_it_resumes(harness
     app_id = driver.app_id
     master.on_suspended("a test")
     asked = sm.KillExecutors(app_id, ("0",)) if kind == "kill" else sm.RequestExecutors(app_id, ((sm.Profile(0, 4, 512), 0),))
-    answer = asyncio.create_task(driver.masters[0].ask("Master", asked))
+    answer = asyncio.create_task(driver.masters[0].send_request("Master", asked))
     assert not (await asyncio.wait([answer], timeout=0.2))[0]
     master.on_resumed()
     assert await answer is True
@@ -125,7 +125,7 @@ async def test_request_to_a_deposed_leader_fails_without_waiting(harness: Gatewa
     driver.register()
     app_id = await driver.registered()
     master.on_suspended("a test")
-    answer = asyncio.create_task(driver.masters[0].ask("Master", sm.KillExecutors(app_id, ("0",))))
+    answer = asyncio.create_task(driver.masters[0].send_request("Master", sm.KillExecutors(app_id, ("0",))))
     await asyncio.sleep(0.05)
     master.on_deposed("a test")
     with pytest.raises(Exception, match="closed the connection"):
@@ -209,8 +209,8 @@ async def test_dialled_new_driver_does_not_revive_the_old_drivers_expired_regist
 async def test_dialled_new_driver_survives_the_end_of_the_old_application(harness, cause):
     master, old_id, new = await fail_over_to_a_new_driver(harness, recovery_timeout_s=3.0)
     if cause == "kill":
-        master.post(events.UnregisterApplication(old_id, "KILLED"))
-    await until(lambda: app(master, old_id).state.final)
+        master.post_event(events.UnregisterApplication(old_id, "KILLED"))
+    await until(lambda: app(master, old_id).state.is_final)
     assert await new.quiet() and new.closed == []
     await new.connect(master)
     new.register(described("new"))

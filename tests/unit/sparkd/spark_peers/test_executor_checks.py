@@ -18,7 +18,7 @@ class Driver:
     def __init__(self, alive, block_manager):
         self.responses = {"CoarseGrainedScheduler": alive, "BlockManagerMaster": block_manager}
 
-    async def ask(self, endpoint, message, timeout_s):
+    async def send_request(self, endpoint, message, timeout_s):
         assert message.executor_id == "7"
         await asyncio.sleep(0)
         response = self.responses[endpoint]
@@ -30,8 +30,8 @@ class Driver:
 async def posted_events(drivers):
     master = mock.Mock()
     master.cluster().executors_to_check.return_value = {app_id: [7] for app_id in drivers}
-    await ExecutorChecks(master, drivers.get).check()
-    return [call.args[0] for call in master.post.call_args_list]
+    await ExecutorChecks(master, drivers.get).report_missing_executors()
+    return [call.args[0] for call in master.post_event.call_args_list]
 
 
 @pytest.mark.parametrize(
@@ -56,5 +56,5 @@ async def test_a_standby_queries_no_driver():
     master = mock.Mock()
     master.cluster.return_value = None
     driver_connection = mock.Mock()
-    await ExecutorChecks(master, driver_connection).check()
+    await ExecutorChecks(master, driver_connection).report_missing_executors()
     driver_connection.assert_not_called()

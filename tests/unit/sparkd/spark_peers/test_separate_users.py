@@ -13,7 +13,7 @@ from gateway_harness import BACKEND, Driver, GatewayHarness, described, submissi
 from master_harness import TRUE, Worker, alive, settings, until
 
 from sparkd.config.files import FILE_LIMIT
-from sparkd.config.users import UsersFile, line
+from sparkd.config.users import UsersFile, format_user_line
 from sparkd.core import events as ev
 from sparkd.core.cluster import Cluster
 from sparkd.core.features import USERS
@@ -47,7 +47,7 @@ class Site:
     def write(self, *users: User | str) -> None:
         new = self.file.with_suffix(".new")
         new.touch(0o600)
-        new.write_text("".join(f"{one}::removed\n" if isinstance(one, str) else f"{line(one)}\n" for one in users))
+        new.write_text("".join(f"{one}::removed\n" if isinstance(one, str) else f"{format_user_line(one)}\n" for one in users))
         new.replace(self.file)
 
     async def master(self) -> Master:
@@ -85,14 +85,14 @@ def quick_checks(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def state(master: Master) -> Cluster:
-    cluster = master.in_memory()
+    cluster = master.in_memory_cluster()
     assert cluster is not None
     return cluster
 
 
 async def ask(client: Driver, message: Any) -> Any:
     try:
-        return await client.masters[0].ask("Master", message)
+        return await client.masters[0].send_request("Master", message)
     except RemoteFailure as error:
         return str(error)
 
@@ -136,7 +136,7 @@ async def test_no_message_of_another_user_has_an_effect(harness: GatewayHarness,
     table: list[tuple[Any, object]] = [
         (sm.MasterChangeAcknowledged(app_id), None),
         (sm.UnregisterApplication(app_id), None),
-        (sm.RegisterApplication(registration, alice.env.ref("AppClient")), None),
+        (sm.RegisterApplication(registration, alice.env.endpoint_ref("AppClient")), None),
         (sm.RequestExecutors(app_id, ((sm.Profile(0), 0),)), False),
         (sm.KillExecutors(app_id, ("0",)), False),
         (sm.RequestDriverStatus(driver_id), sm.DriverStatusResponse(False)),
@@ -150,7 +150,7 @@ async def test_no_message_of_another_user_has_an_effect(harness: GatewayHarness,
     table += [(samples[name], f"the user bob with the role submitter may not send {name}") for name in DENIED]
     assert {type(message) for message, _ in table} == set(get_args(sm.Message))
 
-    before = master.version()
+    before = master.state_version()
     for message, response in table:
         if response is None or isinstance(response, str):
             bob.masters[0].send("Master", message)
@@ -158,7 +158,7 @@ async def test_no_message_of_another_user_has_an_effect(harness: GatewayHarness,
             found = await ask(bob, message)
             assert found == response or (isinstance(response, str) and found.endswith(response))
     await master.barrier()
-    assert master.version() == before and list(state(master).workers) == [worker.id]
+    assert master.state_version() == before and list(state(master).workers) == [worker.id]
     assert "which is not a driver of bob" in (await bob.next(sm.ApplicationRemoved)).message
     assert "separate users" in (await bob.next(sm.RegisterWorkerFailed)).message
     assert 'user="bob" role=submitter source="127.0.0.1" action=kill' in caplog.text
@@ -208,7 +208,7 @@ async def test_a_kill_that_waits_for_a_failover_is_checked_afterwards(harness: G
     driver_id = await submit(await site.master(), ALICE)
     standby = await site.master()
     request = asyncio.create_task(ask(await site.client(BOB, standby), sm.RequestKillDriver(driver_id)))
-    await until(lambda: standby.figures()["spark_messages_total"])
+    await until(lambda: standby.metric_values()["spark_messages_total"])
     await site.fail_over()
     assert not (await request).success
     assert driver_id in state(standby).drivers
@@ -271,7 +271,8 @@ async def test_request_ids_and_addresses_are_separate_for_each_user_also_after_a
     alice, bob = await site.application(ALICE, master), await site.client(BOB, master)
     await alice.registered()
     bob.masters[0].send(
-        "Master", sm.RegisterApplication(replace(described(), command=replace(BACKEND, environment={})), alice.env.ref("AppClient"))
+        "Master",
+        sm.RegisterApplication(replace(described(), command=replace(BACKEND, environment={})), alice.env.endpoint_ref("AppClient")),
     )
     assert await bob.registered() != alice.app_id and ids[0] != ids[1]
     assert await ask(alice, submission()) == await ask(alice, submission())
@@ -291,7 +292,7 @@ async def test_a_driver_without_a_listed_owner_waits_with_a_reason(harness: Gate
     driver_id = await submit(master, ALICE)
     site.write(BOB, SHARED)
     worker = await site.worker(master)
-    await until(lambda: "no account for the owner 'alice'" in " ".join(state(master).explain(driver_id)))
+    await until(lambda: "no account for the owner 'alice'" in " ".join(state(master).explain_entity_state(driver_id)))
     assert state(master).workers[worker.id].aside is None
     site.write(ALICE)
     assert (await worker.next(msg.LaunchDriver)).run_as == RunAs("spark-alice", ALICE.secret)
@@ -316,7 +317,7 @@ async def test_a_new_leader_does_not_resend_the_executor_of_an_unlisted_owner(ha
 async def test_stored_work_without_an_owner_runs_as_the_shared_user(harness: GatewayHarness, tmp_path: Path) -> None:
     site = Site(harness, tmp_path)
     master = await site.master()
-    driver_id = (await master.ask(lambda token: ev.SubmitDriver(token, TRUE))).id
+    driver_id = (await master.apply_request(lambda token: ev.SubmitDriver(token, TRUE))).id
     assert (await (await site.worker(master)).next(msg.LaunchDriver)).run_as == RunAs("spark-shared", SHARED.secret)
     assert not (await ask(await site.client(SHARED, master), sm.RequestDriverStatus(driver_id))).found
 
@@ -391,9 +392,9 @@ async def test_a_secret_that_is_replaced_without_a_leader_ends_work_later(
     master = await site.master()
     app_id = await (await site.application(BOB, master)).registered()
     standby = await site.master()
-    assert standby.owners is not None and standby.owners.current().users
+    assert standby.owners is not None and standby.owners.current_users().users
     monkeypatch.setattr(standby, "leader", lambda: None)
-    monkeypatch.setattr(master.owners, "current", UsersFile(site.file.with_name("missing")).current)
+    monkeypatch.setattr(master.owners, "current_users", UsersFile(site.file.with_name("missing")).current_users)
     site.write(replace(BOB, secret="the-next-secret-of-bob"))
     await site.fail_over()
     await until(lambda: app_id in state(standby).completed_applications)
@@ -408,7 +409,7 @@ async def test_a_standby_that_gets_a_secret_late_keeps_the_work_with_that_secret
     _, driver_id = await running_driver(site, await site.master())
     late.write(replace(BOB, secret="the-former-secret-of-bob"))
     standby, checks = await late.master(), []
-    monkeypatch.setattr(standby, "close_revoked", lambda: asyncio.sleep(0, checks.append(None)))
+    monkeypatch.setattr(standby, "close_revoked_connections", lambda: asyncio.sleep(0, checks.append(None)))
 
     async def checked() -> None:
         checks.clear()
@@ -429,14 +430,16 @@ async def test_a_removed_users_driver_that_appears_later_is_killed(harness: Gate
     master = await site.master()
     site.write("shared")
     for _ in range(2):
-        await master.ask(lambda token: ev.SubmitDriver(token, TRUE))
+        await master.apply_request(lambda token: ev.SubmitDriver(token, TRUE))
         await until(lambda: not state(master).drivers)
 
 
 def test_a_file_above_the_size_limit_yields_no_truncated_secret(tmp_path: Path) -> None:
     (path := tmp_path / "users").touch(0o600)
-    path.write_text(f"{line(ALICE)}\n".ljust(FILE_LIMIT - len(line(BOB)) + 10, "#") + f"\n{line(BOB)}\n")
-    assert UsersFile(path).current().users == {"alice": ALICE}
+    path.write_text(
+        f"{format_user_line(ALICE)}\n".ljust(FILE_LIMIT - len(format_user_line(BOB)) + 10, "#") + f"\n{format_user_line(BOB)}\n"
+    )
+    assert UsersFile(path).current_users().users == {"alice": ALICE}
 
 
 async def test_an_unreadable_file_ends_nothing(harness: GatewayHarness, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
@@ -446,7 +449,7 @@ async def test_an_unreadable_file_ends_nothing(harness: GatewayHarness, tmp_path
     await bob.registered()
     site.file.unlink()
     await until(lambda: "users_file_unreadable" in caplog.text)
-    await master.close_revoked()
+    await master.close_revoked_connections()
     assert (await (await site.worker(master)).next(msg.LaunchExecutor)).run_as == RunAs("spark-bob", BOB.secret)
     assert await ask(bob, sm.KillExecutors(bob.app_id, ())) is True
     assert driver_id in state(master).drivers

@@ -154,7 +154,7 @@ async def test_commands_are_accepted_only_from_the_current_master_with_its_url(e
     what = ("app-1", 3, 0, described_as.app_description.opaque, 2, 512)
     old.send_message(m.LaunchExecutor(f"spark://{old.env.me}", *what))
     old.send_message(m.KillDriver("driver-old"))
-    assert old.peer is not None and await old.peer.ask("endpoint-verifier", m.CheckExistence("Worker")) is True
+    assert old.peer is not None and await old.peer.send_request("endpoint-verifier", m.CheckExistence("Worker")) is True
     followed.send("Worker", m.LaunchExecutor(f"spark://{old.env.me}", *what))
     followed.send("Worker", m.LaunchExecutor(f"spark://{new.env.me}", *what))
     followed.send("Worker", m.KillExecutor(f"spark://{new.env.me}", "app-1", 3))
@@ -177,11 +177,11 @@ async def test_unsolicited_registration_response_is_ignored(ending: contextlib.A
     leads, intruder = await masters(ending, Master(), Master())
     side = await worker(ending, Worker(leads))
     await side.accepted()
-    peer = await intruder.env.dial(m.Address(HOST, side.info.port), line_of("4.3"))
+    peer = await intruder.env.connect_to_peer(m.Address(HOST, side.info.port), line_of("4.3"))
     peer.send("Worker", m.RegisteredWorker(intruder.ref, "", intruder.env.me))
     peer.send("Worker", m.KillDriver("driver-1"))
     peer.send("Worker", m.ReconnectWorker("spark://x:1"))
-    assert await peer.ask("endpoint-verifier", m.CheckExistence("Worker")) is True
+    assert await peer.send_request("endpoint-verifier", m.CheckExistence("Worker")) is True
     assert len(side.of(wire.Leading)) == 1 and not side.of(wire.End) and not intruder.messages
 
 

@@ -28,9 +28,9 @@ async def test_number_of_unconfigured_masters_is_limited(ending: contextlib.Asyn
     side = await worker(ending, Worker(leads))
     await side.accepted()
     for port in range(1, 3 * apache_masters.LEARNED):
-        peer = await intruder.env.dial(sm.Address(HOST, side.info.port), line_of("4.3"))
+        peer = await intruder.env.connect_to_peer(sm.Address(HOST, side.info.port), line_of("4.3"))
         peer.send("Worker", sm.MasterChanged(sm.Ref("Master", sm.Address("192.0.2.1", port)), ""))
-        assert await peer.ask("endpoint-verifier", sm.CheckExistence("Worker")) is True
+        assert await peer.send_request("endpoint-verifier", sm.CheckExistence("Worker")) is True
         if port % 2:
             peer.close()
     assert len(side.side.links) <= 1 + apache_masters.LEARNED and len(side.of(wire.Leading)) > 1
@@ -48,7 +48,7 @@ def test_owner_of_a_loopback_connection_is_identified(family: socket.AddressFami
             return  # This host does not support IPv6.
         select.select([shim.listener], [], [], DEADLINE_S)
         peer, _ = shim.listener.accept()
-        assert verifier.user_of(peer) == os.getuid()
+        assert verifier.find_peer_uid(peer) == os.getuid()
         peer.close()
     shim.listener.close()
 
@@ -57,15 +57,15 @@ def test_other_users_cannot_use_up_shim_connections(monkeypatch: pytest.MonkeyPa
     shim, poll = verifier.Verifier(), select.poll()
     address = shim.listener.getsockname()
     user = [os.getuid() + 1]
-    monkeypatch.setattr(verifier, "user_of", lambda _: user[0])
+    monkeypatch.setattr(verifier, "find_peer_uid", lambda _: user[0])
     intruders = []
     for _ in range(verifier.PEERS + 1):
         intruders.append(socket.create_connection(address))
-        shim.ready(shim.listener.fileno(), poll)
+        shim.handle_readable_socket(shim.listener.fileno(), poll)
     assert not shim.peers and intruders[0].recv(1) == b""
     for user[0] in (os.getuid(), -1):
         intruders.append(socket.create_connection(address))
-        shim.ready(shim.listener.fileno(), poll)
+        shim.handle_readable_socket(shim.listener.fileno(), poll)
     assert len(shim.peers) == 2
     for one in (*intruders, *shim.peers.values(), shim.listener):
         one.close()
@@ -80,7 +80,7 @@ def test_connection_owner_is_found_in_one_pass(monkeypatch: pytest.MonkeyPatch) 
         table = "sl local_address rem_address st\n" + line.format("ABCE", 1) * others + line.format("ABCD", 4711)
         monkeypatch.setattr(verifier, "open", lambda *_, **__: io.StringIO(table), raising=False)
         found: list[int] = []
-        work = steps(lambda: found.append(verifier.user_of(peer)))
+        work = steps(lambda: found.append(verifier.find_peer_uid(peer)))
         assert found == [4711]
         return work
 

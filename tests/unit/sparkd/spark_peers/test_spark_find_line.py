@@ -15,7 +15,7 @@ from sparkd.rpc.spark.peer import AskTimeout, RemoteFailure
 from sparkd.spark_peers import detect_version as module
 from sparkd.spark_peers import driver_page
 from sparkd.spark_peers import interface as port
-from sparkd.spark_peers.detect_version import SparkVersionUnknown, find_line
+from sparkd.spark_peers.detect_version import SparkVersionUnknown, probe_spark_version
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5"])
@@ -50,11 +50,11 @@ async def test_submission_runs_on_the_spark_version_of_its_client(harness: Gatew
     worker = await harness.spark_worker(leader, lines=("3.4", "3.5"))
     await worker.register()
     client = await harness.driver(leader, line="3.4")
-    answer = await client.masters[0].ask("Master", submission())
+    answer = await client.masters[0].send_request("Master", submission())
     assert isinstance(answer, sm.SubmitDriverResponse) and answer.driver_id
     cluster = leader.cluster()
     assert cluster is not None
-    driver = cluster.driver(answer.driver_id)
+    driver = cluster.find_driver(answer.driver_id)
     assert driver is not None and driver.description.spark_line == "3.4"
 
 
@@ -64,26 +64,28 @@ class Silent:
     name, address = "driver:1", None
 
     def __init__(self, error: Exception) -> None:
-        self.fits = tuple(line for line in LINES.all() if line.name in ("3.4", "3.5"))
+        self.matching_spark_versions = tuple(line for line in LINES.all_versions() if line.name in ("3.4", "3.5"))
         self.error = error
 
-    def settle(self, line: Any) -> None:
+    def set_spark_version(self, line: Any) -> None:
         self.line = line
 
-    async def ask(self, *_: object) -> None:
+    async def send_request(self, *_: object) -> None:
         raise self.error
 
 
 @pytest.mark.parametrize("error", [AskTimeout("driver:1 did not respond within 5 s"), RemoteFailure("java.lang.OutOfMemoryError")])
 async def test_failed_probe_is_an_error_only_if_workers_have_both_versions(error: Exception) -> None:
     peer: Any = Silent(error)
-    assert await find_line(peer, LINES, {"3.4", "4.3"}) == "3.4"
-    assert await find_line(peer, LINES, ()) == "3.5"
+    assert await probe_spark_version(peer, LINES, {"3.4", "4.3"}) == "3.4"
+    assert await probe_spark_version(peer, LINES, ()) == "3.5"
     with pytest.raises(SparkVersionUnknown, match=r"Spark 3\.4 or 3\.5, and the workers offer each of them.*try again"):
-        await find_line(peer, LINES, {"3.4", "3.5"})
-    peer.fits = peer.fits[1:]  # Simulate a peer that was dialled after a failover and has sent nothing yet.
+        await probe_spark_version(peer, LINES, {"3.4", "3.5"})
+    peer.matching_spark_versions = peer.matching_spark_versions[
+        1:
+    ]  # Simulate a peer that was dialled after a failover and has sent nothing yet.
     with pytest.raises(SparkVersionUnknown):
-        await find_line(peer, LINES, {"3.4", "3.5"}, {"3.4", "3.5"})
+        await probe_spark_version(peer, LINES, {"3.4", "3.5"}, {"3.4", "3.5"})
 
 
 async def test_application_with_an_undetectable_version_is_rejected_with_a_reason(
@@ -120,13 +122,13 @@ async def test_jvm_worker_that_disconnects_during_the_probe_is_not_registered(
 
     async def find(peer: Any, *_: object) -> str:
         worker.masters[0].abort()
-        while not peer.closing:
+        while not peer.is_closing:
             await asyncio.sleep(0.01)
         await asyncio.sleep(0.05)
         asked.set()
         return "3.5"
 
-    monkeypatch.setattr(port, "find_line", find)
+    monkeypatch.setattr(port, "probe_spark_version", find)
     me, master = worker.env.me, sm.Address("127.0.0.1", leader.address().port)
     ref = sm.Ref("Worker", me)
     worker.masters[0].send("Master", sm.RegisterWorker("w1", me.host, me.port, ref, 2, 1024, "http://127.0.0.1:1", master))
@@ -198,7 +200,7 @@ async def test_probe_is_used_if_the_web_ui_does_not_report_the_version(
     app_id = await driver.registered()
     cluster = leader.cluster()
     assert cluster is not None
-    assert "checking whether the application uses Spark 3.4 or 3.5" in " ".join(cluster.explain(app_id))
+    assert "checking whether the application uses Spark 3.4 or 3.5" in " ".join(cluster.explain_entity_state(app_id))
     await driver.next(sm.ExecutorAdded)
     assert (cluster.applications[app_id].description.spark_line, driver.env.refused) == ("3.4", 1)
     await page.runner.cleanup()
@@ -229,4 +231,4 @@ async def test_next_leader_continues_version_detection(harness: GatewayHarness, 
 
 @pytest.mark.parametrize(("url", "port"), [("http://h:4040", 4040), ("http://h", 80), ("https://h:1", 0), ("", 0), ("http://h:x", 0)])
 def test_port_of_web_ui_url(url: str, port: int) -> None:
-    assert driver_page.port_of(url) == port
+    assert driver_page.web_ui_port(url) == port

@@ -30,7 +30,7 @@ async def test_an_application_registers_once(harness: GatewayHarness) -> None:
     assert known.payload.startswith(b"\xac\xed")
     driver.register(described(max_cores=3, cores=2))  # The driver retries its registration.
     assert await driver.registered() == app_id and apps(master) == [app_id]
-    assert master.figures()["applications_connected"] == 1
+    assert master.metric_values()["applications_connected"] == 1
     driver.masters[0].send("Master", sm.UnregisterApplication(app_id))
     await until(lambda: app(master, app_id).state is ApplicationState.FINISHED)
 
@@ -53,8 +53,8 @@ async def test_executors_are_added_updated_and_lost(harness: GatewayHarness) -> 
     worker.links[0].send(msg.Journal((worker.report(launch.ref, "EXITED", exit_code=-9, message="killed by signal 9"),)))
     assert await driver.next(sm.ExecutorUpdated) == sm.ExecutorUpdated(0, "EXITED", "killed by signal 9", 137)
     assert (await driver.next(sm.ExecutorAdded)).id == 2
-    assert await driver.masters[0].ask("Master", sm.RequestExecutors(app_id, ((sm.Profile(0, 2, 512), 1),))) is True
-    assert await driver.masters[0].ask("Master", sm.KillExecutors(app_id, ("2", "x", "-1", "99999999999"))) is True
+    assert await driver.masters[0].send_request("Master", sm.RequestExecutors(app_id, ((sm.Profile(0, 2, 512), 1),))) is True
+    assert await driver.masters[0].send_request("Master", sm.KillExecutors(app_id, ("2", "x", "-1", "99999999999"))) is True
     assert list(app(master, app_id).executors) == [1]
     worker.links[0].send(msg.Decommissioned())
     assert await driver.next(sm.ExecutorUpdated) == sm.ExecutorUpdated(1, "DECOMMISSIONED", "worker decommissioned", None, "127.0.0.1")
@@ -65,14 +65,14 @@ async def test_stage_profiles_inherit_unset_values_from_the_default_profile(harn
     driver = await harness.driver(master)
     driver.register(described(cores=2))
     app_id = await driver.registered()
-    assert await driver.masters[0].ask("Master", sm.RequestExecutors(app_id, ((sm.Profile(1, None, 900), 3), (sm.Profile(2), 1))))
+    assert await driver.masters[0].send_request("Master", sm.RequestExecutors(app_id, ((sm.Profile(1, None, 900), 3), (sm.Profile(2), 1))))
     profiles = app(master, app_id).profiles
     assert (profiles[1].cores, profiles[1].memory_mb, profiles[2].cores, profiles[2].memory_mb) == (2, 900, 2, 512)
     gpu = sm.Profile(3, 1, None, {"gpu": 1, "fpga": 0})
-    assert await driver.masters[0].ask("Master", sm.RequestExecutors(app_id, ((gpu, 3),))) is True
+    assert await driver.masters[0].send_request("Master", sm.RequestExecutors(app_id, ((gpu, 3),))) is True
     assert (profiles := app(master, app_id).profiles)[3] == ResourceProfile(3, 1, 512, {"gpu": 1})
-    assert await driver.masters[0].ask("Master", sm.RequestExecutors("app-unknown", ((sm.Profile(0), 3),))) is False
-    assert await driver.masters[0].ask("Master", sm.KillExecutors("app-unknown", ("1",))) is False
+    assert await driver.masters[0].send_request("Master", sm.RequestExecutors("app-unknown", ((sm.Profile(0), 3),))) is False
+    assert await driver.masters[0].send_request("Master", sm.KillExecutors("app-unknown", ("1",))) is False
     assert sorted(profiles) == [0, 1, 2, 3]
 
 
@@ -126,8 +126,8 @@ async def test_standby_holds_a_registration_until_it_becomes_the_leader(harness:
     driver = await harness.driver(standby)
     driver.register()
     assert await driver.quiet()
-    assert await driver.masters[0].ask("endpoint-verifier", sm.CheckExistence("Master")) is True
-    assert await driver.masters[0].ask("Master", sm.RequestExecutors("app", ((sm.Profile(0), 3),))) is False
+    assert await driver.masters[0].send_request("endpoint-verifier", sm.CheckExistence("Master")) is True
+    assert await driver.masters[0].send_request("Master", sm.RequestExecutors("app", ((sm.Profile(0), 3),))) is False
     await leader.stop()
     harness.masters.remove(leader)
     await alive(standby)
@@ -166,7 +166,7 @@ async def test_unconfigured_leader_dials_the_driver_and_loses_no_notifications(h
     await again.register(0, replace(worker.report(executor, "RUNNING"), cores=4, memory_mb=512, seq=0))
     await again.send_report(executor, "EXITED", exit_code=1, message="Command exited with code 1")
     assert await driver.next(sm.ExecutorUpdated) == sm.ExecutorUpdated(0, "EXITED", "Command exited with code 1", 1)
-    assert second.figures()["applications_connected"] == 1
+    assert second.metric_values()["applications_connected"] == 1
 
 
 async def test_driver_that_died_during_the_outage_is_logged_and_removed(harness: GatewayHarness, caplog: pytest.LogCaptureFixture) -> None:
@@ -183,9 +183,9 @@ async def test_driver_that_died_during_the_outage_is_logged_and_removed(harness:
     await alive(second)
     await until(lambda: app(second, app_id).problem, "the problem")
     assert driver.address in app(second, app_id).problem and "refused" in app(second, app_id).problem
-    assert second.figures()["drivers_unreachable"] == 1
+    assert second.metric_values()["drivers_unreachable"] == 1
     await until(lambda: app(second, app_id).state is ApplicationState.FINISHED)
-    await until(lambda: second.figures()["drivers_unreachable"] == 0)
+    await until(lambda: second.metric_values()["drivers_unreachable"] == 0)
     assert caplog.text.count("event=driver_unreachable") == 1
 
 
@@ -206,7 +206,7 @@ async def test_a_suspended_leader_stays_the_leader_of_its_applications(harness: 
     beginning.register(described("new"))
     assert await beginning.quiet() and not driver.closed
     await ending.stop()
-    await until(lambda: master.figures()["spark_connections"] == 2)
+    await until(lambda: master.metric_values()["spark_connections"] == 2)
     master.on_resumed()
     assert await beginning.registered() in apps(master)
     await until(lambda: app(master, ended).state is ApplicationState.FINISHED)
@@ -250,9 +250,9 @@ async def test_driver_cannot_take_over_another_application(harness: GatewayHarne
     driver.register()
     app_id = await driver.registered()
     other.masters[0].send("Master", sm.MasterChangeAcknowledged(app_id))
-    other.masters[0].send("Master", sm.RegisterApplication(described("a"), other.env.ref("AppClient")))
+    other.masters[0].send("Master", sm.RegisterApplication(described("a"), other.env.endpoint_ref("AppClient")))
     assert await other.registered() != app_id
-    other.masters[0].send("Master", sm.RegisterApplication(described("b"), driver.env.ref("AppClient")))
+    other.masters[0].send("Master", sm.RegisterApplication(described("b"), driver.env.endpoint_ref("AppClient")))
     assert "connection already belongs" in (await other.next(sm.ApplicationRemoved)).message
     assert len(apps(master)) == 2 and await driver.quiet()
     await other.stop()
@@ -264,8 +264,8 @@ async def test_driver_that_disconnects_before_registration_leaves_no_state(harne
     driver = await harness.driver(master)
     driver.register()
     await driver.stop()
-    await until(lambda: master.figures()["spark_messages_total"] == 1 and not apps(master))
-    await until(lambda: master.figures()["spark_connections"] == 0)
+    await until(lambda: master.metric_values()["spark_messages_total"] == 1 and not apps(master))
+    await until(lambda: master.metric_values()["spark_connections"] == 0)
     assert master._gateway is not None and not master._gateway.applications._links and not master._gateway.applications._of
 
 
@@ -327,7 +327,7 @@ async def test_reconnect_timeout_does_not_finish_a_new_driver_at_the_same_addres
     driver.register(described("new"))
     assert await driver.registered() != old
     await asyncio.sleep(0.5)
-    assert apps(master) == [driver.app_id] and not driver.masters[0].closing
+    assert apps(master) == [driver.app_id] and not driver.masters[0].is_closing
 
 
 @pytest.mark.parametrize("standby_holds_registration", [True, False])
@@ -365,7 +365,7 @@ async def test_fifty_drivers_follow_at_the_first_attempt(harness: GatewayHarness
     await alive(second)
     cluster = second.cluster()
     assert cluster is not None
-    await until(lambda: cluster.unconfirmed() == (0, 0))
+    await until(lambda: cluster.count_unconfirmed_entities() == (0, 0))
     assert second._gateway is not None and second._gateway._spark.counts.dialled == 50
     assert "event=driver_unreachable" not in caplog.text  # The dialled counter excludes failures, so check the log too.
-    assert second.figures()["applications_connected"] == 50
+    assert second.metric_values()["applications_connected"] == 50

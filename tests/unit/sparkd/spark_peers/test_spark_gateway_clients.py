@@ -28,7 +28,7 @@ def drivers(master: Master) -> Any:
 async def test_submission_is_stored_with_all_fields(harness: GatewayHarness) -> None:
     master = await harness.leading()
     client = await harness.driver(master, line="3.5")
-    answer = await client.masters[0].ask("Master", submission("one", "two words", cores=2, supervise=True))
+    answer = await client.masters[0].send_request("Master", submission("one", "two words", cores=2, supervise=True))
     assert isinstance(answer, sm.SubmitDriverResponse) and answer.success and answer.driver_id
     assert answer.message == f"Driver successfully submitted as {answer.driver_id}"
     assert answer.master == sm.Ref("Master", sm.Address("127.0.0.1", master.address().port))
@@ -52,8 +52,8 @@ async def test_the_submitter_is_recorded_as_a_claim_and_an_unknown_queue_is_reje
 
     master = await harness.leading()
     client = await harness.driver(master)
-    await client.masters[0].ask("Master", with_command(environment={"USER": "ada"}))
-    answer = await client.masters[0].ask("Master", with_command(java_opts=("-Dspark.executorEnv.SPARKD_QUEUE=etl",)))
+    await client.masters[0].send_request("Master", with_command(environment={"USER": "ada"}))
+    answer = await client.masters[0].send_request("Master", with_command(java_opts=("-Dspark.executorEnv.SPARKD_QUEUE=etl",)))
     assert isinstance(answer, sm.SubmitDriverResponse) and not answer.success and answer.message.endswith("one of: default")
     assert [driver.description.submitted_by for driver in drivers(master).values()] == ["ada (unverified, from 127.0.0.1)"]
 
@@ -73,7 +73,7 @@ async def test_invalid_submission_is_rejected_with_a_final_error(
 ) -> None:
     master = await harness.leading()
     client = await harness.driver(master)
-    answer = await client.masters[0].ask("Master", asked)
+    answer = await client.masters[0].send_request("Master", asked)
     assert isinstance(answer, sm.SubmitDriverResponse) and not answer.success and why in answer.message
     assert not answer.message.startswith("Current state is not alive") and not drivers(master)
     assert "submission_refused" in caplog.text and "secret" not in caplog.text and "xxx" not in caplog.text
@@ -83,8 +83,8 @@ async def test_submission_to_two_masters_creates_one_driver_and_a_later_one_crea
     first = await harness.leading()
     second = await harness.master()
     client = await harness.driver(first, second)
-    asking = asyncio.create_task(client.masters[1].ask("Master", submission()))  # The standby holds this request.
-    stored = await client.masters[0].ask("Master", submission())
+    asking = asyncio.create_task(client.masters[1].send_request("Master", submission()))  # The standby holds this request.
+    stored = await client.masters[0].send_request("Master", submission())
     await first.stop()
     harness.masters.remove(first)
     await alive(second)
@@ -92,7 +92,7 @@ async def test_submission_to_two_masters_creates_one_driver_and_a_later_one_crea
     assert isinstance(answer, sm.SubmitDriverResponse) and isinstance(stored, sm.SubmitDriverResponse)
     assert answer.success and answer.driver_id == stored.driver_id and len(drivers(second)) == 1
     other = await harness.driver(second)
-    answer = await other.masters[0].ask("Master", submission())
+    answer = await other.masters[0].send_request("Master", submission())
     assert isinstance(answer, sm.SubmitDriverResponse) and answer.driver_id != stored.driver_id and len(drivers(second)) == 2
 
 
@@ -101,7 +101,7 @@ async def test_held_submission_uses_a_spark_version_that_workers_have(harness: G
     second = await harness.master()
     await (await harness.spark_worker(first, second, lines=("4.1",))).register()
     client = await harness.driver(second, line="4.1")  # Its messages match Spark 4.0 to 4.3.
-    asking = asyncio.create_task(client.masters[0].ask("Master", submission()))
+    asking = asyncio.create_task(client.masters[0].send_request("Master", submission()))
     await asyncio.sleep(0.1)
     await first.stop()
     harness.masters.remove(first)
@@ -114,7 +114,7 @@ async def test_standby_responds_with_the_text_that_spark_submit_expects(harness:
     monkeypatch.setattr(clients, "KEPT_S", 0.05)
     await harness.leading()
     standby = await harness.master()
-    ask = (await harness.driver(standby)).masters[0].ask
+    ask = (await harness.driver(standby)).masters[0].send_request
     submit = await ask("Master", submission())
     kill = await ask("Master", sm.RequestKillDriver("driver-1"))
     every = await ask("Master", sm.RequestKillAllDrivers())
@@ -130,7 +130,7 @@ async def test_standby_responds_with_the_text_that_spark_submit_expects(harness:
 
 async def test_states_kills_and_history(harness: GatewayHarness) -> None:
     master = await harness.leading()
-    ask = (await harness.driver(master)).masters[0].ask
+    ask = (await harness.driver(master)).masters[0].send_request
     submitted = await ask("Master", submission(cores=1))
     assert isinstance(submitted, sm.SubmitDriverResponse) and submitted.driver_id
     driver_id = submitted.driver_id
@@ -157,15 +157,15 @@ async def test_a_killed_driver_is_a_failure_except_for_the_client_that_killed_it
     master = await harness.leading()
     submitter = (await harness.driver(master)).masters[0]
     killer = (await harness.driver(master)).masters[0]
-    driver_id = (await submitter.ask("Master", submission())).driver_id
-    await killer.ask("Master", sm.RequestKillDriver(driver_id))
-    assert await killer.ask("Master", sm.RequestDriverStatus(driver_id)) == sm.DriverStatusResponse(True, "KILLED")
-    assert "KILLED" in (await submitter.ask("Master", sm.RequestDriverStatus(driver_id))).exception
+    driver_id = (await submitter.send_request("Master", submission())).driver_id
+    await killer.send_request("Master", sm.RequestKillDriver(driver_id))
+    assert await killer.send_request("Master", sm.RequestDriverStatus(driver_id)) == sm.DriverStatusResponse(True, "KILLED")
+    assert "KILLED" in (await submitter.send_request("Master", sm.RequestDriverStatus(driver_id))).exception
 
 
 async def test_submission_fails_if_it_cannot_be_stored(harness: GatewayHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     master = await harness.leading()
-    ask = (await harness.driver(master)).masters[0].ask
+    ask = (await harness.driver(master)).masters[0].send_request
 
     async def full(*_: object) -> None:
         raise StoreUnavailable("disk full")
@@ -180,12 +180,12 @@ async def test_interrupted_killall_reports_that_it_may_have_taken_effect(harness
     master = await harness.leading()
     await asyncio.gather(*(master.submit(TRUE) for _ in range(50)))
     monkeypatch.setattr(master._term.pipeline, "_stored", lambda _: master.on_deposed("test"))
-    answer = await (await harness.driver(master)).masters[0].ask("Master", sm.RequestKillAllDrivers())
+    answer = await (await harness.driver(master)).masters[0].send_request("Master", sm.RequestKillAllDrivers())
     assert not answer.success and answer.message.startswith("Current state is not alive") and "Repeat it" in answer.message
 
 
 async def kept_by(master: Master, client: Any, message: sm.Message) -> asyncio.Task[Any]:
-    asking = asyncio.create_task(client.masters[-1].ask("Master", message))
+    asking = asyncio.create_task(client.masters[-1].send_request("Master", message))
     await until(lambda: master._gateway.clients._kept == 1)
     return asking
 
@@ -223,7 +223,7 @@ async def test_a_standby_drops_the_submission_of_a_client_that_has_exited(
 async def test_a_standby_drops_the_kill_request_of_a_client_that_has_exited(harness: GatewayHarness) -> None:
     first = await harness.leading()
     second = await harness.master()
-    driver_id = (await (await harness.driver(first)).masters[0].ask("Master", submission())).driver_id
+    driver_id = (await (await harness.driver(first)).masters[0].send_request("Master", submission())).driver_id
     client = await harness.driver(second)
     asking = await kept_by(second, client, sm.RequestKillDriver(driver_id))
     await client.stop()
@@ -238,9 +238,9 @@ async def test_a_kept_submission_does_not_revive_a_driver_that_was_killed_and_cl
     second = await harness.master()
     client = await harness.driver(first, second)
     asking = await kept_by(second, client, submission())
-    driver_id = (await client.masters[0].ask("Master", submission())).driver_id
+    driver_id = (await client.masters[0].send_request("Master", submission())).driver_id
     await first.kill_driver(driver_id)
-    await first.clear()
+    await first.clear_completed()
     await hand_over(harness, first, second)
     assert (await asking).driver_id == driver_id and not drivers(second)
 
@@ -257,15 +257,15 @@ async def test_a_retry_remembers_that_the_first_attempt_may_be_stored(
 
     master = await harness.leading()
     monkeypatch.setattr(master, "submit", submit)
-    answer = await (await harness.driver(master)).masters[0].ask("Master", submission())
+    answer = await (await harness.driver(master)).masters[0].send_request("Master", submission())
     assert not answer.success and "before you submit it again" in answer.message and "was not accepted" not in answer.message
 
 
 async def test_rpc_requests_are_audited_with_the_clients_address(harness: GatewayHarness, caplog: pytest.LogCaptureFixture) -> None:
     master = await harness.leading()
     client = await harness.driver(master)
-    driver_id = (await client.masters[0].ask("Master", submission())).driver_id
-    await client.masters[0].ask("Master", sm.RequestKillDriver(driver_id))
+    driver_id = (await client.masters[0].send_request("Master", submission())).driver_id
+    await client.masters[0].send_request("Master", sm.RequestKillDriver(driver_id))
     client.register()
     await until(lambda: "action=register" in caplog.text)
     (app_id,) = master.cluster().applications
@@ -274,4 +274,4 @@ async def test_rpc_requests_are_audited_with_the_clients_address(harness: Gatewa
         f'"" role=none source="127.0.0.1" action={action} target="{target}" result=accepted'
         for action, target in (("submit", driver_id), ("kill", driver_id), ("register", app_id))
     ]
-    assert master.cluster().driver(driver_id).killed_by == "127.0.0.1"
+    assert master.cluster().find_driver(driver_id).killed_by == "127.0.0.1"

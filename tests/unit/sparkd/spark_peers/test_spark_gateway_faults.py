@@ -83,7 +83,7 @@ async def test_held_registrations_use_little_memory(harness: GatewayHarness, mon
     drivers = [await harness.driver(standby) for _ in range(8)]
     for driver in drivers:
         driver.register(sm.AppDescription("a", None, command, "", sm.Profile(), None, "me"))
-        assert await driver.masters[0].ask("endpoint-verifier", sm.CheckExistence("Master")) is True
+        assert await driver.masters[0].send_request("endpoint-verifier", sm.CheckExistence("Master")) is True
     links = standby._gateway.applications._links.values()  # type: ignore[union-attr]
     kept = [len(link.pending[3]) for link in links if link.pending is not None]
     assert kept and sum(kept) <= 200_000 and len(kept) < len(drivers)
@@ -120,14 +120,14 @@ async def test_submission_that_exceeds_the_record_size_is_rejected(harness: Gate
     caplog.set_level(logging.ERROR)
     master = await harness.leading()
     driver = await harness.driver(master)
-    answer = await driver.masters[0].ask("Master", submission(ASTRAL * 38_000))
+    answer = await driver.masters[0].send_request("Master", submission(ASTRAL * 38_000))
     assert isinstance(answer, sm.SubmitDriverResponse) and not answer.success and "bytes" in answer.message, answer
     assert master._figures.failed_commits == 0
     big = DriverDescription("command", argv=("true",), payload=b"\xff" * 250_000, environment={"A": ASTRAL * 30_000})
     assert len(json.dumps(ASTRAL * 30_000)) + 4 * len(big.payload) // 3 > 512 * 1024
     refused = await master.submit(big)
     assert not refused.ok and "the limit is" in refused.message
-    taken = await driver.masters[0].ask("Master", submission("x" * 100_000))
+    taken = await driver.masters[0].send_request("Master", submission("x" * 100_000))
     assert isinstance(taken, sm.SubmitDriverResponse) and taken.success
 
 
@@ -136,9 +136,9 @@ async def test_standby_limits_the_total_size_of_held_submissions(harness: Gatewa
     await harness.leading()
     standby = await harness.master()
     driver = await harness.driver(standby)
-    waits = asyncio.create_task(driver.masters[0].ask("Master", submission("x" * 100_000)))
+    waits = asyncio.create_task(driver.masters[0].send_request("Master", submission("x" * 100_000)))
     await until(lambda: standby._gateway.clients._kept_bytes)  # type: ignore[union-attr]
-    answer = await driver.masters[0].ask("Master", submission("x" * 100_000), 5.0)  # This request is not held.
+    answer = await driver.masters[0].send_request("Master", submission("x" * 100_000), 5.0)  # This request is not held.
     assert isinstance(answer, sm.SubmitDriverResponse) and answer.message.startswith("Current state is not alive")
     assert not waits.done()
     waits.cancel()
@@ -149,13 +149,15 @@ def test_installations_are_read_before_a_request_can_trigger_it(tmp_path: Path, 
 
     def table(home: Path, cache: Path | None = None) -> tables.Table:
         asked.append(home)
-        return tables.shipped("4.3")
+        return tables.load_bundled_table("4.3")
 
-    monkeypatch.setattr(homes, "table_of", table)
-    monkeypatch.setattr(homes, "releases", lambda home: (homes.Release("4.3", tables.shipped("4.3").release, "2.13"),))
+    monkeypatch.setattr(homes, "load_class_table", table)
+    monkeypatch.setattr(
+        homes, "find_spark_releases", lambda home: (homes.Release("4.3", tables.load_bundled_table("4.3").release, "2.13"),)
+    )
     lines = SparkVersions((tmp_path,))
-    lines.prepare()
+    lines.load_unbundled_releases()
     assert not asked
-    lines.complete()
+    lines.load_all_installations()
     assert asked == [tmp_path]
-    assert lines.of(sm.RegisterApplication.java, 1) == () and asked == [tmp_path]
+    assert lines.versions_with_suid(sm.RegisterApplication.java, 1) == () and asked == [tmp_path]

@@ -19,7 +19,7 @@ from sparkd.rpc.spark import messages as m
 from sparkd.rpc.spark.env import Peer
 from sparkd.rpc.spark.peer import AskTimeout
 from sparkd.spark_peers import workers as subject
-from sparkd.spark_peers.worker_commands import attempt, wire_id
+from sparkd.spark_peers.worker_commands import encode_driver_attempt_id, parse_driver_attempt_id
 from sparkd.util.clock import now
 
 
@@ -31,10 +31,14 @@ def registration(worker: FakeWorker) -> m.RegisterWorker:
 
 def test_driver_attempt_ids() -> None:
     for number in (1, 2, 17):
-        ref = attempt("driver-20260101000000-0000")
+        ref = parse_driver_attempt_id("driver-20260101000000-0000")
         ref = replace(ref, number=number)
-        assert attempt(wire_id(ref)) == ref
-    assert attempt("driver.x").owner == "driver.x" and attempt("driver.1").owner == "driver.1" and attempt("d." + "9" * 30).number == 1
+        assert parse_driver_attempt_id(encode_driver_attempt_id(ref)) == ref
+    assert (
+        parse_driver_attempt_id("driver.x").owner == "driver.x"
+        and parse_driver_attempt_id("driver.1").owner == "driver.1"
+        and parse_driver_attempt_id("d." + "9" * 30).number == 1
+    )
 
 
 # --- registration
@@ -46,7 +50,7 @@ async def test_registration_is_confirmed_once_stored_and_again_on_a_retry(cluste
     assert (answer.master.address, answer.master_address) == (worker.master_address, worker.master_address)
     known = cluster.known(worker)
     assert (known.info.cores, known.info.memory_mb, known.info.protocol, known.info.spark_lines) == (3, 2048, "spark", ("4.3",))
-    assert known.info.web_ui == f"http://{HOST}:8081" and cluster.leader.figures()["jvm_workers"] == 1
+    assert known.info.web_ui == f"http://{HOST}:8081" and cluster.leader.metric_values()["jvm_workers"] == 1
     app = await cluster.app(cores_max=2)
     before = await app.have(2)
     assert worker.master is not None and worker.master_address is not None
@@ -75,9 +79,9 @@ async def test_spark_4_worker_is_assumed_to_have_the_masters_version(cluster: Cl
     if taken == "4.2":
         await app.have(1)
     else:
-        state = cluster.leader.in_memory()
+        state = cluster.leader.in_memory_cluster()
         assert state is not None
-        assert state.explain(app.app_id)[-1] == "It is waiting for a worker with Spark 4.2; the workers have 4.3."
+        assert state.explain_entity_state(app.app_id)[-1] == "It is waiting for a worker with Spark 4.2; the workers have 4.3."
 
 
 @pytest.mark.parametrize(
@@ -96,7 +100,7 @@ async def test_invalid_registration_is_rejected(cluster: Cluster, change: dict[s
     intruder.id = "worker-1"
     await intruder.send_message(cluster.leader, replace(registration(intruder), **change))
     assert why in await intruder.until(lambda: intruder.refused)
-    assert cluster.refused() == 1 and not cluster.leader.in_memory().workers  # type: ignore[union-attr]
+    assert cluster.refused() == 1 and not cluster.leader.in_memory_cluster().workers  # type: ignore[union-attr]
     intruder.cores, intruder.memory = 2, 1024
     await intruder.send_message(cluster.leader, replace(registration(intruder), worker_web_ui_url="javascript:alert(1)"))
     await intruder.registered()
@@ -112,7 +116,7 @@ async def test_master_without_apache_workers_rejects_them_and_ignores_stored_one
     intruder = await cluster.intruder()
     await intruder.send_message(standby, registration(intruder))
     assert "only sparkd workers" in await intruder.until(lambda: intruder.refused)
-    assert not cluster.known(stored).connected and list(standby.in_memory().workers) == [stored.id]  # type: ignore[union-attr]
+    assert not cluster.known(stored).connected and list(standby.in_memory_cluster().workers) == [stored.id]  # type: ignore[union-attr]
 
 
 async def test_standby_responds_with_master_in_standby() -> None:
@@ -129,13 +133,13 @@ async def test_restarted_worker_is_verified_at_its_address_and_replaces_the_old_
     port = first.env.me.port
     await first.stop()
     again = cluster.fake()
-    again._server = await asyncio.start_server(again.env.serve, HOST, port)
+    again._server = await asyncio.start_server(again.env.serve_connection, HOST, port)
     again.env.me, again.id = m.Address(HOST, port), "worker-again"
     again.spawn(again._register())
     await again.registered()
     assert again.master is not None and not again.master.dialled  # The response used the master's connection to the worker.
     assert (await app.until(lambda: app.of(m.WorkerRemoved)))[0].id == first.id
-    assert cluster.leader.in_memory().workers.keys() == {"worker-again"}  # type: ignore[union-attr]
+    assert cluster.leader.in_memory_cluster().workers.keys() == {"worker-again"}  # type: ignore[union-attr]
     await app.have(1)
     assert again.launched()
 
@@ -215,14 +219,14 @@ async def test_driver_is_requeued_after_a_worker_fault_but_not_after_a_missing_j
     await until(lambda: cluster.driver(long).state == "ERROR")
     worker.end_driver(second, "ERROR", 'java.io.IOException: Cannot run program "/opt/java/bin/java": error=2, No such file or directory')
     await until(lambda: cluster.driver(second).attempt == 2)
-    assert "Cannot run program" in cluster.known(worker).set_aside
+    assert "Cannot run program" in cluster.known(worker).exclusion_reason
 
 
 async def test_processes_on_a_worker_newer_than_the_snapshot_keep_running(cluster: Cluster) -> None:
     first = await cluster.worker()
     driver_id = await cluster.submit()
     await first.until(lambda: first.drivers)
-    core = cluster.leader.in_memory()
+    core = cluster.leader.in_memory_cluster()
     assert core is not None
     worker, since = cluster.fake(), "driver-20260101000000-0007"
     worker.drivers = {since: first.drivers[driver_id], driver_id: first.drivers[driver_id]}
@@ -343,7 +347,7 @@ async def test_decommissioning_is_permanent(cluster: Cluster) -> None:
     await cluster.harness.master()
     by_itself, by_request = [await cluster.worker(cores=1) for _ in range(2)]
     assert by_itself.master is not None
-    by_itself.master.send(MASTER, m.WorkerDecommissioning(by_itself.id, by_itself.env.ref("Worker")))
+    by_itself.master.send(MASTER, m.WorkerDecommissioning(by_itself.id, by_itself.env.endpoint_ref("Worker")))
     await until(lambda: cluster.known(by_itself).state == "DECOMMISSIONED")
     assert cluster.known(by_request).state == "ALIVE"
     assert (await cluster.leader.decommission([HOST])).ok
@@ -387,25 +391,25 @@ async def test_impostor_messages_are_ignored(cluster: Cluster) -> None:
     peer = await intruder.to(cluster.leader)
     for message in (
         m.DriverStateChanged(driver_id, "KILLED"),
-        m.WorkerDecommissioning(worker.id, intruder.env.ref("Worker")),
+        m.WorkerDecommissioning(worker.id, intruder.env.endpoint_ref("Worker")),
         m.WorkerLatestState(worker.id),
         m.WorkerSchedulerStateResponse(worker.id),
-        m.Heartbeat(worker.id, intruder.env.ref("Worker")),
+        m.Heartbeat(worker.id, intruder.env.endpoint_ref("Worker")),
     ):
         await intruder.send_message(cluster.leader, message)
     for number in before:
-        assert await peer.ask(MASTER, m.ExecutorStateChanged(app.app_id, number, "FAILED", "no", 1)) is True
+        assert await peer.send_request(MASTER, m.ExecutorStateChanged(app.app_id, number, "FAILED", "no", 1)) is True
     # The same holds if the impostor has registered its own worker.
     other = await cluster.worker(cores=1)
     assert other.master is not None
     other.master.send(MASTER, m.DriverStateChanged(driver_id, "KILLED"))
-    other.master.send(MASTER, m.WorkerDecommissioning(worker.id, other.env.ref("Worker")))
+    other.master.send(MASTER, m.WorkerDecommissioning(worker.id, other.env.endpoint_ref("Worker")))
     for number in before:
         assert await other.ask_master(m.ExecutorStateChanged(app.app_id, number, "FAILED", "no", 1)) is True
     assert app.running() == before and cluster.driver(driver_id).state == "RUNNING"
     assert cluster.known(worker).state == "ALIVE" and not worker.of(m.KillExecutor)
     await intruder.stop()
-    await until(lambda: cluster.leader.figures()["jvm_workers"] == 2)
+    await until(lambda: cluster.leader.metric_values()["jvm_workers"] == 2)
     assert cluster.known(worker).connected
 
 
@@ -449,7 +453,7 @@ async def test_jvm_registration_cannot_replace_a_sparkd_worker(cluster: Cluster)
     await intruder.send_message(cluster.leader, other)
     assert "Attempted to re-register worker at same address" in await intruder.until(lambda: intruder.refused)
     own.links[0].abort()
-    state = cluster.leader.in_memory()
+    state = cluster.leader.in_memory_cluster()
     assert state is not None
     await until(lambda: not state.workers["w1"].connected)
     for message in (asked, other):  # No Worker responds at that address, so neither registration is accepted.
@@ -462,8 +466,8 @@ async def test_jvm_registration_cannot_replace_a_sparkd_worker(cluster: Cluster)
 
 @pytest.mark.parametrize("error", [AskTimeout("no response"), asyncio.CancelledError()])
 def test_probe_connection_is_closed_if_the_request_raises(error: BaseException) -> None:
-    peer = Mock(spec=Peer, ask=AsyncMock(side_effect=error))
-    workers = Mock(_slots=asyncio.Semaphore(), _env=Mock(dial=AsyncMock(return_value=peer)))
+    peer = Mock(spec=Peer, send_request=AsyncMock(side_effect=error))
+    workers = Mock(_slots=asyncio.Semaphore(), _env=Mock(connect_to_peer=AsyncMock(return_value=peer)))
     with contextlib.suppress(asyncio.CancelledError):
         assert asyncio.run(subject.ApacheWorkers._connect_to_worker(workers, HOST, 1, None)) is None
     peer.close.assert_called_once_with()

@@ -22,16 +22,16 @@ from sparkd.client import Client, ClientError, Uploads
 from sparkd.commands.submit import command as submit_command
 from sparkd.core.events import KillDriver, SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus, WorkerState
-from sparkd.core.uploads import needs_second_copy
+from sparkd.core.uploads import needs_copy_on_standby
 from sparkd.core.values import DriverDescription, Upload, WorkerInfo
 from sparkd.http import uploads as routes
-from sparkd.http.server import start_master
+from sparkd.http.server import start_master_servers
 from sparkd.processes.launching import staging
 from sparkd.processes.launching.fetch_limits import FetchError
 from sparkd.settings import RecoverySettings, UploadSettings, WorkerSettings
 from sparkd.shared import disk_space
 from sparkd.uploads import store
-from sparkd.uploads.transfer import PATH, authorization
+from sparkd.uploads.transfer import PATH, authorization_header
 
 SECRET = b"s" * 32
 DATA = b"data" * 200_000
@@ -65,7 +65,7 @@ def masters(tmp_path):
                 (state := tmp_path / str(number)).mkdir()
                 own = {"recovery": RecoverySettings("ZOOKEEPER", state_dir=state), "uploads": UploadSettings(1 << 20, 1 << 20, 1)}
                 master = Peer(replace(master_settings(), cluster_secret=SECRET, **own), election, reported_status=status)
-                servers = await start_master(master)
+                servers = await start_master_servers(master)
                 stack.push_async_callback(servers.close)
                 master.me = replace(ME, port=number, rest=f"http://127.0.0.1:{servers.rest_port}")
                 master.port, master.file = servers.rest_port, state / "uploads" / DIGEST
@@ -104,7 +104,7 @@ async def test_submission_is_not_accepted_while_the_standby_lacks_the_file(maste
             masters.standby.file.parent.touch()
         else:
             monkeypatch.setattr(routes, "COPY_WAIT_S", 0.0)
-            monkeypatch.setattr(routes.Uploads, "_fetch_one", lambda *_: asyncio.Event().wait())
+            monkeypatch.setattr(routes.Uploads, "_download_from_other_masters", lambda *_: asyncio.Event().wait())
         async with aiohttp.ClientSession(masters.leader.me.rest) as session:
             assert (await session.put(f"{PATH}/{DIGEST}", data=DATA)).status == 200
             response = await session.post("/sparkd/v1/drivers", json={"description": COMMAND | {"uploads": [asdict(UPLOAD)]}})
@@ -125,7 +125,7 @@ async def test_without_a_standby_only_a_single_copy_is_accepted(masters, tmp_pat
     [(True, 2, [2], False), (False, 1, [1], False), (False, 1, [1, 2], True), (False, 2, [1], True), (False, 1, [], True)],
 )
 def test_one_copy_is_enough_with_one_master_or_a_shared_directory(shared, running, configured, expected):
-    assert needs_second_copy(shared, running, [replace(WORKER, masters=count) for count in configured]) is expected
+    assert needs_copy_on_standby(shared, running, [replace(WORKER, masters=count) for count in configured]) is expected
 
 
 async def test_limits_are_checked_before_the_transfer(masters, tmp_path):
@@ -140,7 +140,7 @@ async def test_limits_are_checked_before_the_transfer(masters, tmp_path):
 
 
 async def test_wrong_content_is_not_stored_and_only_daemons_download(masters):
-    url, own = f"{masters.leader.me.rest}{PATH}/{DIGEST}", {"Authorization": authorization(SECRET, "GET", f"{PATH}/{DIGEST}")}
+    url, own = f"{masters.leader.me.rest}{PATH}/{DIGEST}", {"Authorization": authorization_header(SECRET, "GET", f"{PATH}/{DIGEST}")}
     async with aiohttp.ClientSession() as session:
         assert (await session.put(url, data=DATA[::-1])).status == 422 and not list(masters.leader.file.parent.iterdir())
         assert (await session.put(url, data=DATA)).status == 200
@@ -177,7 +177,7 @@ async def test_refresh_is_not_completed_on_a_standby_that_missed_a_batch(quick_r
     completions = []
     masters.leader.handle(SubmitDriver(0, DriverDescription("jvm", uploads=(UPLOAD,)), ""))
     monkeypatch.setattr(routes, "REFRESH_BATCH", 1)
-    monkeypatch.setattr(routes.Uploads, "_send", fail)
+    monkeypatch.setattr(routes.Uploads, "_request_standby_replication", fail)
     await until(lambda: len(completions) > 1)
     assert not any(completions)
 
@@ -189,15 +189,15 @@ def test_only_files_that_the_last_refresh_did_not_name_make_space(tmp_path):
         os.utime(tmp_path / name, (time.time() - age_s,) * 2)
     with pytest.raises(store.NoSpace):  # A master that has just started does not know which files are in use.
         files.make_space(1)
-    assert files.keep({"used": 10, "absent": 1}) == {"absent": 1}
-    files.refreshed()
+    assert files.touch_and_find_missing({"used": 10, "absent": 1}) == {"absent": 1}
+    files.record_refresh_and_delete_expired()
     with pytest.raises(store.NoSpace):
         files.make_space(21)
-    files.begin("a", 10)
+    files.begin_upload("a", 10)
     assert {path.name for path in tmp_path.glob("[!.]*")} == {"used", "newer"}
     with pytest.raises(store.NoSpace):  # The file that is being received counts.
         files.make_space(11)
-    files.end("a")
+    files.end_upload("a")
     with pytest.raises(store.NoSpace, match="minFreeSpace"):
         store.Store(tmp_path, UploadSettings(10, 1 << 70, 1 << 60)).make_space(1)
 
@@ -214,27 +214,29 @@ async def test_a_worker_gets_a_file_that_the_leader_has_lost_or_damaged(masters,
     await submit(masters, tmp_path / "data.bin")
     masters.leader.file.write_bytes(DATA[::-1])
     description, settings = masters.leader.submitted[0][0], WorkerSettings("h", (), cluster_secret=SECRET)
-    await staging.with_uploads(description, tmp_path / "first", settings, masters.leader.address)
+    await staging.download_and_stage_uploads(description, tmp_path / "first", settings, masters.leader.address)
     assert (tmp_path / "first/job/data.bin").read_bytes() == DATA
     masters.standby.file.unlink()
     masters.leader.file.unlink()
     monkeypatch.setattr(staging, "MISSING_S", 0.0)
     with pytest.raises(FetchError, match="no running master has it"):
-        await staging.with_uploads(description, tmp_path / "second", settings, masters.leader.address)
+        await staging.download_and_stage_uploads(description, tmp_path / "second", settings, masters.leader.address)
 
 
 async def test_a_worker_downloads_from_a_leader_that_has_only_the_old_cluster_secret(masters, tmp_path):
     await submit(masters, tmp_path / "data.bin")
     settings = WorkerSettings("h", (), cluster_secret=SECRET)
-    settings.cluster_secrets.update(b"the new secret", (SECRET, b"the new secret"))
-    await staging.with_uploads(masters.leader.submitted[0][0], tmp_path / "driver", settings, masters.leader.address)
+    settings.cluster_secrets.replace_secrets(b"the new secret", (SECRET, b"the new secret"))
+    await staging.download_and_stage_uploads(masters.leader.submitted[0][0], tmp_path / "driver", settings, masters.leader.address)
     assert (tmp_path / "driver/job/data.bin").read_bytes() == DATA
 
 
 async def test_a_driver_that_writes_to_one_of_its_files_does_not_change_the_original(tmp_path):
     (tmp_path / "shared.json").write_text("original")
     (directory := tmp_path / "driver").mkdir()
-    await staging.with_files(DriverDescription("python", properties={"spark.files": f"/absent,{tmp_path}/shared.json"}), directory, None)
+    await staging.stage_files_and_archives(
+        DriverDescription("python", properties={"spark.files": f"/absent,{tmp_path}/shared.json"}), directory, None
+    )
     assert (directory / "shared.json").read_text() == "original"
     (directory / "shared.json").write_text("changed")
     assert (tmp_path / "shared.json").read_text() == "original"
@@ -244,7 +246,7 @@ def test_only_workers_that_support_uploads_get_such_a_driver():
     master = FakeMaster()
     master.handle(WorkerRegistered(WORKER, ()))
     driver = master.core.drivers[master.handle(SubmitDriver(0, DriverDescription("jvm", uploads=(UPLOAD,)), "")).id]
-    assert not driver.worker_id and "supports uploaded files" in " ".join(master.core.explain(driver.id))
+    assert not driver.worker_id and "supports uploaded files" in " ".join(master.core.explain_entity_state(driver.id))
     master.handle(WorkerRegistered(replace(WORKER, id="new", port=2, features=("uploads",)), ()))
     assert driver.worker_id == "new"
 
@@ -278,7 +280,9 @@ async def test_a_name_with_a_colon_is_not_taken_for_a_url(masters, tmp_path):
     (tmp_path / "at-12:00.py").touch()
     with Uploads(Client([("127.0.0.1", masters.leader.port)])) as uploads:
         name = await asyncio.to_thread(uploads.file, tmp_path / "at-12:00.py")
-    staged = await staging.with_uploads(DriverDescription("python", resource=name), tmp_path, WorkerSettings("h", ()), lambda: None)
+    staged = await staging.download_and_stage_uploads(
+        DriverDescription("python", resource=name), tmp_path, WorkerSettings("h", ()), lambda: None
+    )
     assert staged.resource == f"local://{tmp_path}/job/at-12%3A00.py"
 
 
@@ -298,7 +302,7 @@ async def test_special_characters_in_a_directory_are_not_part_of_a_file_list(mas
 def test_a_full_store_explains_that_recently_used_files_count(tmp_path):
     (tmp_path / "recent").write_bytes(bytes(10))
     files = store.Store(tmp_path, UploadSettings(10, 10, 0))
-    files.refreshed()
+    files.record_refresh_and_delete_expired()
     with pytest.raises(store.NoSpace, match="used in the last 3 minutes"):
         files.make_space(1)
 
@@ -318,8 +322,8 @@ def test_saving_a_log_does_not_slow_down_as_the_store_grows(tmp_path: Path, spar
     def cost(count: int) -> int:
         old_files(tmp_path / str(count), count)
         files = store.Store(tmp_path / str(count), UploadSettings(10, 10 * count + spare_bytes, 0))
-        files.refreshed()
-        counted = steps(lambda: [files.add(b"%010d" % number) for number in range(5)])
+        files.record_refresh_and_delete_expired()
+        counted = steps(lambda: [files.store_bytes(b"%010d" % number) for number in range(5)])
         assert len(list(files.directory.iterdir())) == count + (5 if spare_bytes else 0)
         return counted
 
@@ -329,28 +333,28 @@ def test_saving_a_log_does_not_slow_down_as_the_store_grows(tmp_path: Path, spar
 def test_each_stored_file_counts_once_toward_the_quota(tmp_path: Path) -> None:
     (unused,) = old_files(tmp_path, 1)
     files = store.Store(tmp_path, UploadSettings(10, 30, 0))
-    files.refreshed()
-    files.add(b"a" * 10)
-    files.add(b"a" * 10)
-    files.begin("aborted", 10).write(bytes(5))
-    files.end("aborted")
-    files.add(b"b" * 10)
+    files.record_refresh_and_delete_expired()
+    files.store_bytes(b"a" * 10)
+    files.store_bytes(b"a" * 10)
+    files.begin_upload("aborted", 10).write_chunk(bytes(5))
+    files.end_upload("aborted")
+    files.store_bytes(b"b" * 10)
     assert unused.exists()
-    files.add(b"c" * 10)
+    files.store_bytes(b"c" * 10)
     assert not unused.exists()
     with pytest.raises(store.NoSpace):
-        files.add(b"d")
+        files.store_bytes(b"d")
 
 
 def test_changes_after_the_last_scan_neither_lose_a_used_file_nor_reject_a_new_file(tmp_path: Path) -> None:
     used, unused = old_files(tmp_path, 2)
     files = store.Store(tmp_path, UploadSettings(10, 20, 0))
-    files.refreshed()
-    files.keep({used.name: 10})
-    first = tmp_path / files.add(b"a" * 10)
+    files.record_refresh_and_delete_expired()
+    files.touch_and_find_missing({used.name: 10})
+    first = tmp_path / files.store_bytes(b"a" * 10)
     assert used.exists() and not unused.exists()
     first.unlink()
-    assert {used, tmp_path / files.add(b"b" * 10)} == set(tmp_path.iterdir())
+    assert {used, tmp_path / files.store_bytes(b"b" * 10)} == set(tmp_path.iterdir())
 
 
 def test_a_refresh_deletes_expired_files_and_counts_the_files_of_another_master(tmp_path: Path) -> None:
@@ -359,7 +363,7 @@ def test_a_refresh_deletes_expired_files_and_counts_the_files_of_another_master(
     files = store.Store(tmp_path, UploadSettings(10, 20, 0))
     files.make_space(1)
     (tmp_path / "other").write_bytes(bytes(20))
-    files.refreshed()
+    files.record_refresh_and_delete_expired()
     assert not expired.exists()
     with pytest.raises(store.NoSpace):
         files.make_space(1)
@@ -373,8 +377,8 @@ def test_projects_are_built_for_the_workers_in_service(drained, versions, monkey
         Mock(host=host, python=f"{version} x86_64 2.36", python_version=version, spark_lines=(), extra_pythons={}, drained=host in drained)
         for host, version in (("old", "3.11"), ("new", "3.13"))
     ]
-    monkeypatch.setattr(routes, "_workers", lambda _cluster: workers)
-    described = routes.Uploads.describe(Mock(), None)
+    monkeypatch.setattr(routes, "_live_workers", lambda _cluster: workers)
+    described = routes.Uploads.describe_limits_and_platforms(Mock(), None)
     assert [platform.split()[0] for platform in described["pythons"]] == described["python_versions"] == versions
 
 
@@ -382,7 +386,7 @@ def test_projects_are_built_for_the_workers_in_service(drained, versions, monkey
 def test_dead_workers_determine_the_versions_only_if_all_workers_are_dead(state, missing_on):
     info = WorkerInfo("w", "a", 1, 1, 1024, spark_lines=("3.5",), python="3.11 x86_64 2.36")
     workers = {"a": Mock(info=info, state=state), "b": Mock(info=replace(info, host="b", spark_lines=()), state=WorkerState.DEAD)}
-    described = routes.Uploads.describe(Mock(), Mock(workers=workers))
+    described = routes.Uploads.describe_limits_and_platforms(Mock(), Mock(workers=workers))
     assert described["python_versions"] == ["3.11"]
     assert described["installed"]["sparks"] == [{"version": "3.5", "missing_on": missing_on}]
 

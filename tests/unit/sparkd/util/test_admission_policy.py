@@ -16,7 +16,7 @@ def evicted_by(policy: AdmissionPolicy, hosts: str) -> list[int]:
     evicted: list[int] = []
     for number, host in enumerate(hosts):
         transport = asyncio.BaseTransport({"peername": (host, number), "sockname": ("master", 7077)})
-        policy.add(number, transport, lambda number=number: evicted.append(number))
+        policy.track_connection(number, transport, lambda number=number: evicted.append(number))
     return evicted
 
 

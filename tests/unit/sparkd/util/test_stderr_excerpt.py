@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sparkd.util.stderr_excerpt import LINE_LENGTH, TAIL_BYTES, Excerpt, excerpt
+from sparkd.util.stderr_excerpt import LINE_LENGTH, TAIL_BYTES, Excerpt, build_excerpt
 
 #: The output of real drivers on Spark 3.5.9 and 4.3.0, with shortened paths.
 RECORDED = Path(__file__).parents[1] / "fixtures/stderr"
@@ -35,26 +35,26 @@ PYTHON = f"Traceback (most recent call last):\n{OWN_FRAME}\n"
     ids=["root cause", "unrelated causes", "last run", "python", "py4j message", "py4j root cause", "long line", "no exception"],
 )
 def test_exception_above_the_tail(log: str, exception: str) -> None:
-    assert excerpt((log + RECORD * 60).encode(), False) == Excerpt(RECORD * 40, exception)
+    assert build_excerpt((log + RECORD * 60).encode(), False) == Excerpt(RECORD * 40, exception)
 
 
 def test_an_exception_in_the_tail_is_not_repeated() -> None:
     log = f"{PYTHON}ValueError: bad\n"
-    assert excerpt(log.encode(), False) == Excerpt(log)
+    assert build_excerpt(log.encode(), False) == Excerpt(log)
 
 
 def test_the_tail_is_limited_and_starts_with_a_complete_line() -> None:
-    assert excerpt(b"ial\nlast \xff", True) == Excerpt("last \N{REPLACEMENT CHARACTER}")
-    assert excerpt(b"x" * 3 * TAIL_BYTES, False) == Excerpt("x" * TAIL_BYTES)
+    assert build_excerpt(b"ial\nlast \xff", True) == Excerpt("last \N{REPLACEMENT CHARACTER}")
+    assert build_excerpt(b"x" * 3 * TAIL_BYTES, False) == Excerpt("x" * TAIL_BYTES)
 
 
 @pytest.mark.parametrize("frames", ["", "\tat com.shop.Orders.run(Orders.java:1)\n" * 50], ids=["in the tail", "above the tail"])
 def test_a_killed_python_worker_is_named_as_the_cause(frames: str) -> None:
     crash = "org.apache.spark.SparkException: Python worker exited unexpectedly (crashed).\n"
     log = f"{PYTHON}Py4JJavaError: failed\n: Job aborted: {crash}{frames}Caused by: java.io.EOFException\n{RECORD}"
-    first, cause, *_ = excerpt(log.encode(), False).exception.splitlines()
+    first, cause, *_ = build_excerpt(log.encode(), False).exception.splitlines()
     assert first == "Py4JJavaError: failed" and "Python worker exited unexpectedly" in cause and "spark.executor.pyspark.memory" in cause
-    assert excerpt(f"{crash}{RECORD}{PYTHON}ValueError: a later failure\n".encode(), False).exception == ""
+    assert build_excerpt(f"{crash}{RECORD}{PYTHON}ValueError: a later failure\n".encode(), False).exception == ""
 
 
 @pytest.mark.parametrize("version", ["3.5", "4.3"])
@@ -68,7 +68,7 @@ def test_a_killed_python_worker_is_named_as_the_cause(frames: str) -> None:
     ],
 )
 def test_real_output_shows_only_the_programs_frames(version: str, case: str, expected: list[str]) -> None:
-    result = excerpt((RECORDED / f"{version}-{case}.txt").read_bytes(), False)
+    result = build_excerpt((RECORDED / f"{version}-{case}.txt").read_bytes(), False)
     shown = result.exception + result.tail
     assert [text for text in expected if text not in shown] == []
     assert [text for text in ("at org.apache", "at java.base", "at scala", "at py4j", "/opt/spark") if text in shown] == []
@@ -77,14 +77,14 @@ def test_real_output_shows_only_the_programs_frames(version: str, case: str, exp
 
 def test_the_programs_frames_outlast_many_log_records() -> None:
     log = (RECORDED / "4.3-jar.txt").read_bytes() + RECORD.encode() * 60
-    assert excerpt(log, False).exception.count("\tat com.shop.Orders.") == 3
+    assert build_excerpt(log, False).exception.count("\tat com.shop.Orders.") == 3
 
 
 def test_the_frames_of_libraries_do_not_displace_the_programs_frame() -> None:
     frames = "".join(f'  File "/env/site-packages/pandas/frame.py", line {line}, in apply\n    apply()\n' for line in range(30))
-    assert excerpt(f"{PYTHON}{frames}KeyError: 1\n".encode(), False).exception == f"KeyError: 1\n{OWN_FRAME}"
+    assert build_excerpt(f"{PYTHON}{frames}KeyError: 1\n".encode(), False).exception == f"KeyError: 1\n{OWN_FRAME}"
 
 
 def test_a_program_in_a_directory_named_pyspark_keeps_its_frames() -> None:
     log = PYTHON.replace("job.py", "/srv/pyspark/job.py")
-    assert excerpt((log + FRAMES).encode(), False).tail == f"{log}\t... 50 framework frame(s)\n"
+    assert build_excerpt((log + FRAMES).encode(), False).tail == f"{log}\t... 50 framework frame(s)\n"

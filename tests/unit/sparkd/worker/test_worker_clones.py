@@ -14,7 +14,7 @@ import pytest
 from worker_harness import Master, Separate, ref, settings, shell, until, working
 
 from sparkd.processes import identity, shim
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.disk import retention, scratch, staged_files_sweep
 from sparkd.processes.files import Origin, WorkDirError
 from sparkd.worker.daemon import Worker
@@ -59,7 +59,7 @@ async def test_which_changes_keep_the_id(tmp_path: Path, monkeypatch: pytest.Mon
     monkeypatch.setenv("SPARK_HA_NAMES_FILE", str(names))
     monkeypatch.setenv("SPARK_HA_INVENTORY_NAME", "a")
     async with working(replace(given, id_pattern="original-%s-%s-%d")) as original:
-        state = where(given.work_dir).state
+        state = find_layout(given.work_dir).state_file
     for change in changes.split():
         {
             "address": lambda: None,
@@ -80,25 +80,27 @@ async def test_job_directories_are_cleaned_up_after_the_identity_is_discarded(tm
         first = await master.registered()
         master.launch(shell("echo 42 > result"))
         await master.report("FINISHED")
-        layout = where(given.work_dir)
-        await until(lambda: not scratch.directories(layout, ref().owner))
+        layout = find_layout(given.work_dir)
+        await until(lambda: not scratch.recorded_directories(layout, ref().owner))
     monkeypatch.setattr(shim, "boot_id", lambda: "next")
     monkeypatch.setattr(socket, "gethostname", lambda: "other")
     async with working(given):
         second = await master.registered(2)
-        await until((layout.attempt(ref()) / staged_files_sweep.DONE).exists)
+        await until((layout.attempt_control_dir(ref()) / staged_files_sweep.DONE).exists)
     await master.stop()
     assert second.worker.id != first.worker.id and not second.processes
-    directory = layout.process(ref().owner, ref().number)
-    assert (directory / "result").exists() and [path.name for path in layout.attempt(ref()).iterdir()] == [staged_files_sweep.DONE]
-    assert retention.clean(layout, (), 60, time.time()) == 0
-    assert retention.clean(layout, (), 60, time.time() + 120) == 1
+    directory = layout.process_work_dir(ref().owner, ref().number)
+    assert (directory / "result").exists() and [path.name for path in layout.attempt_control_dir(ref()).iterdir()] == [
+        staged_files_sweep.DONE
+    ]
+    assert retention.remove_expired_directories(layout, (), 60, time.time()) == 0
+    assert retention.remove_expired_directories(layout, (), 60, time.time() + 120) == 1
     assert not directory.parent.exists()
 
 
 def test_the_same_name_at_another_address_is_a_copy() -> None:
     before = Origin("a", ("127.0.0.1",), "a", "boot", "1:1")
-    assert identity.is_copy(before, replace(before, addresses=("127.0.0.2",), boot_id="next"), same_port=True)
+    assert identity.is_copied_state(before, replace(before, addresses=("127.0.0.2",), boot_id="next"), same_port=True)
 
 
 async def test_a_name_that_does_not_resolve_discards_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -108,4 +110,4 @@ async def test_a_name_that_does_not_resolve_discards_nothing(tmp_path: Path, mon
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_: [])
     with pytest.raises(WorkDirError, match="cannot listen"):
         Worker(given)
-    assert where(given.work_dir).state.exists()
+    assert find_layout(given.work_dir).state_file.exists()

@@ -12,10 +12,10 @@ from worker_harness import Master, command, ref, settings, until, working
 from sparkd.core.features import DISCONNECT_TIMEOUTS
 from sparkd.core.values import Epoch
 from sparkd.processes import contact, files, shim
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.runs import DisconnectTimeout, Run, ShimSpec
 from sparkd.rpc import messages as wire
-from sparkd.util.clock import boot_s
+from sparkd.util.clock import seconds_since_boot
 
 TIMEOUT_S = 3.0
 
@@ -52,7 +52,7 @@ async def test_echoes_keep_a_driver_alive_across_a_worker_restart_and_their_abse
         report = await master.report("RELAUNCHING")
         assert report.evicted and "disconnect timeout expired" in report.message and not is_running(pid)
         assert list(worker._pool.active) == [other]
-        await until(lambda: not worker._pool.contact.path(ref()).exists())
+        await until(lambda: not worker._pool.contact.contact_file_path(ref()).exists())
     await master.stop()
 
 
@@ -87,7 +87,7 @@ async def test_a_kill_request_that_waits_for_the_disk_stops_no_other_driver(tmp_
         master.launch(sleeper(tmp_path))
         master.launch(command("sleep", "600"), other := ref(1, "other"))
         pid = await started(tmp_path)
-        monkeypatch.setattr(worker._journal, "end", lambda *_: disk.wait())
+        monkeypatch.setattr(worker._journal, "append_kill_request", lambda *_: disk.wait())
         master.end(other)
         await asyncio.sleep(TIMEOUT_S + 1)
         disk.set()
@@ -97,29 +97,29 @@ async def test_a_kill_request_that_waits_for_the_disk_stops_no_other_driver(tmp_
 
 
 async def test_a_shim_that_starts_after_the_timeout_runs_nothing(tmp_path):
-    timeout = DisconnectTimeout(1.0, str(tmp_path / "contact"), boot_s() - 1.0)
-    (tmp_path / "contact").write_text(str(boot_s()))
+    timeout = DisconnectTimeout(1.0, str(tmp_path / "contact"), seconds_since_boot() - 1.0)
+    (tmp_path / "contact").write_text(str(seconds_since_boot()))
     order = ShimSpec(("/bin/sh", "-c", ": >ran"), {}, tmp_path, 1000, 1, 1.0, disconnect_timeout=timeout)
     failed = await Run(tmp_path / "1-1").start(order)
     assert failed.error_code == shim.UNWRITABLE and not (tmp_path / "ran").exists()
 
 
 def test_a_time_in_the_future_does_not_postpone_the_deadline(tmp_path):
-    (tmp_path / "contact").write_text(str(boot_s() + 1000))
-    deadline = shim.DisconnectDeadline(0.2, str(tmp_path / "contact"), boot_s())
-    deadline.has_expired()
+    (tmp_path / "contact").write_text(str(seconds_since_boot() + 1000))
+    deadline = shim.DisconnectDeadline(0.2, str(tmp_path / "contact"), seconds_since_boot())
+    deadline.is_disconnect_timeout_expired()
     time.sleep(0.2)
-    assert deadline.has_expired()
+    assert deadline.is_disconnect_timeout_expired()
 
 
 def test_an_echo_from_before_a_reboot_is_ignored(tmp_path, monkeypatch):
     monkeypatch.setenv("RUNTIME_DIRECTORY", str(tmp_path / "run"))
-    record = contact.Contact(where(tmp_path / "work"))
-    sent_s = record.stamp()
-    record.renew(sent_s - 1, [ref()])
+    record = contact.Contact(find_layout(tmp_path / "work"))
+    sent_s = record.record_heartbeat_sent()
+    record.record_heartbeat_echo(sent_s - 1, [ref()])
     assert not list((tmp_path / "run").iterdir())
-    record.renew(sent_s, [ref()])
-    assert float(record.path(ref()).read_text()) == pytest.approx(sent_s, abs=1e-5)
+    record.record_heartbeat_echo(sent_s, [ref()])
+    assert float(record.contact_file_path(ref()).read_text()) == pytest.approx(sent_s, abs=1e-5)
 
 
 async def test_a_worker_without_a_private_directory_does_not_offer_the_feature(tmp_path, monkeypatch):
@@ -133,8 +133,8 @@ async def test_a_worker_without_a_private_directory_does_not_offer_the_feature(t
 
 
 def test_a_new_leaders_epoch_needs_no_free_disk_space(tmp_path, monkeypatch):
-    layout, write = where(tmp_path / "work"), os.write
-    layout.make()
+    layout, write = find_layout(tmp_path / "work"), os.write
+    layout.create_directories()
     files.save_state(layout, files.State("worker"))
 
     def write_to_full_disk(fd, data):

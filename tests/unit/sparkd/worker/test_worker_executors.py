@@ -10,7 +10,7 @@ import spark_homes
 from worker_harness import Master, settings, until, working
 
 from sparkd.core.values import ApplicationDescription, ProcessRef
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.rpc import messages as wire
 from sparkd.settings import LogLimits, WorkerSettings
 
@@ -48,7 +48,7 @@ async def test_executor_lifecycle_and_scratch_removal_when_the_application_finis
         assert environment["SPARK_LOG_URL_STDOUT"].startswith(f"http://127.0.0.1:{worker._web_port}/logPage/?appId=app-1&executorId=0")
         scratch = Path(environment["SPARK_EXECUTOR_DIRS"])
         assert scratch.parent == local and scratch.is_dir()
-        assert worker.description("app-1")["name"] == "counts"
+        assert worker.job_name_and_command("app-1")["name"] == "counts"
         master.send(wire.ForgetApplication(master.epoch, "app-1"))
         await asyncio.sleep(0.1)
         assert scratch.is_dir()  # The application still has an executor.
@@ -84,7 +84,7 @@ async def test_executors_use_separate_log_limits(tmp_path: Path) -> None:
         await master.registered()
         launch(master, spark_homes.application("4.0"))
         await master.report("RUNNING", REF)
-        (spec,) = where(tmp_path / "work").runs.glob("app-1/e0/*/spec.json")
+        (spec,) = find_layout(tmp_path / "work").runs_dir.glob("app-1/e0/*/spec.json")
         found = json.loads(spec.read_text())
         assert (found["log_max_bytes"], found["log_keep"], found["log_interval_s"]) == (90_000, 7, 3600)
     await master.stop()
@@ -100,14 +100,14 @@ async def test_executor_survives_a_worker_restart_during_which_its_application_f
         directory = tmp_path / "work/app-1/0"
         await until(lambda: reported(directory / "arguments"))
         master.send(wire.ForgetApplication(master.epoch, "app-1"))
-        await until(lambda: list(where(tmp_path / "work").runs.glob("*/over")))
+        await until(lambda: list(find_layout(tmp_path / "work").runs_dir.glob("*/over")))
     environment = dict(line.split("=", 1) for line in reported(directory / "environment") if "=" in line)
     scratch = Path(environment["SPARK_EXECUTOR_DIRS"])
     assert scratch.is_dir()
     async with working(given) as worker:
         again = await master.registered(2)
         assert [report.ref for report in again.processes if report.state in ("LAUNCHING", "RUNNING")] == [REF]
-        await until(lambda: [report.state for report in worker.running()] == ["RUNNING"])
+        await until(lambda: [report.state for report in worker.running_processes()] == ["RUNNING"])
         master.end(REF)
         await master.report("KILLED", REF)
         await until(lambda: not scratch.exists(), "scratch directory removed")
@@ -120,7 +120,7 @@ async def test_executor_started_during_registration_is_reported_after_acceptance
     async with working(with_spark(tmp_path, master.port)) as worker:
         await master.registered()
         launch(master, spark_homes.application("4.0"))
-        await until(lambda: [report.state for report in worker.running()] == ["RUNNING"])
+        await until(lambda: [report.state for report in worker.running_processes()] == ["RUNNING"])
         assert not [report for report in master.entries() if report.state == "RUNNING"]
         master.send(wire.Accepted(master.epoch))
         assert (await master.report("RUNNING", REF)).seq == 0

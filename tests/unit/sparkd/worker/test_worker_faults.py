@@ -10,7 +10,7 @@ import pytest
 from worker_harness import Master, ref, settings, shell, until, working
 
 from sparkd.core.values import Epoch
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.files import Layout, State, load_state, save_state
 from sparkd.rpc import messages as wire
 from sparkd.worker import daemon as module
@@ -37,7 +37,7 @@ async def test_concurrent_leaders_never_lower_the_stored_epoch(tmp_path: Path, m
         await asyncio.sleep(0.4)
         assert worker.epoch() == Epoch("c1", 7) and worker._leader is not None
         assert worker._leader.port == masters[1].port
-        stored = load_state(where(tmp_path))
+        stored = load_state(find_layout(tmp_path))
         assert stored is not None and stored.epoch == Epoch("c1", 7)
     for master in masters:
         await master.stop()
@@ -54,7 +54,7 @@ async def test_rejected_worker_does_not_register_with_a_stale_or_foreign_leader(
         await new.registered()
         await until(lambda: old.connections)
         old.send(wire.Leading(other))
-        await until(lambda: worker.figures()["refused_stale_commands_total"] + worker.figures()["foreign_leaders_total"])
+        await until(lambda: worker.metric_values()["refused_stale_commands_total"] + worker.metric_values()["foreign_leaders_total"])
         new.send(wire.Refused("its address is taken"))
         await new.registered(2)  # The worker retries only with the current leader.
         await asyncio.sleep(0.2)
@@ -71,11 +71,11 @@ async def test_driver_does_not_run_twice_after_journal_loss(tmp_path: Path) -> N
         await master.registered()
         master.launch(shell("echo x >> ran; exit 4"))
         await master.report("FAILED")
-    where(tmp_path).journal.unlink()
+    find_layout(tmp_path).journal_file.unlink()
     async with working(settings(tmp_path, master.port)):
         assert (await master.registered(2)).processes == ()
         master.messages.clear()
         master.launch(shell("echo x >> ran; exit 4"))
         failed = await master.report("FAILED")
-        assert failed.exit_code == 4 and (where(tmp_path).process(ref().owner, 1) / "ran").read_text() == "x\n"
+        assert failed.exit_code == 4 and (find_layout(tmp_path).process_work_dir(ref().owner, 1) / "ran").read_text() == "x\n"
     await master.stop()

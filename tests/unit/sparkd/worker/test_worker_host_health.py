@@ -42,15 +42,15 @@ async def test_missing_java_moves_work_to_other_workers_until_it_is_restored(tmp
         (tmp_path / "java").rename(tmp_path / "moved")
         master.send(wire.LaunchExecutor(master.epoch, REF, 0, 1, 512, spark_homes.application("4.0")))
         master.launch(DriverDescription("jvm", main_class="Main"))
-        await until(lambda: len(worker.running()) == 2)
+        await until(lambda: len(worker.running_processes()) == 2)
         health._pending_check = None
         looking.set_result(None)
         lost, returned = await master.report("LOST", REF), await master.report("SUBMITTED")
         assert "Java is missing" in lost.message and "Java is missing" in returned.message
         assert "Java is missing" in (await master.registered(2)).worker.ailment
-        assert any("Java is missing" in problem for problem in worker.problems())
+        assert any("Java is missing" in problem for problem in worker.operator_warnings())
         (tmp_path / "moved").rename(tmp_path / "java")
-        assert (await master.registered(3)).worker.ailment == "" and not worker.problems()
+        assert (await master.registered(3)).worker.ailment == "" and not worker.operator_warnings()
     await master.stop()
 
 
@@ -69,9 +69,9 @@ async def test_worker_shows_why_it_is_excluded(tmp_path: Path) -> None:
         await master.registered()
         await until(lambda: worker.state() == "ALIVE")
         master.send(wire.Aside(master.epoch, "executors end at once there"))
-        await until(lambda: any("executors end at once there" in problem for problem in worker.problems()))
+        await until(lambda: any("executors end at once there" in problem for problem in worker.operator_warnings()))
         master.send(wire.Aside(master.epoch))
-        await until(lambda: not worker.problems())
+        await until(lambda: not worker.operator_warnings())
     await master.stop()
 
 
@@ -185,16 +185,16 @@ async def test_an_unusable_scratch_directory_is_reported_before_the_first_job(tm
     (tmp_path / "disk").symlink_to("missing")
     roots = f"{tmp_path}/disk/spark" + (f",{tmp_path}/other/spark" if usable else "")
     async with working(settings(tmp_path / "work", local_dir=roots)) as worker:
-        (problem,) = await until(worker.problems)
+        (problem,) = await until(worker.operator_warnings)
         assert f"{tmp_path}/disk/spark" in problem
-        await until(lambda: bool(worker.info().ailment) != usable)
+        await until(lambda: bool(worker.build_worker_info().ailment) != usable)
 
 
 async def test_a_driver_whose_preparation_as_its_owner_fails_moves_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async def order(*_: object) -> None:
         raise TransientLaunchError("the disk is full")
 
-    monkeypatch.setattr(Preparer, "order", order)
+    monkeypatch.setattr(Preparer, "prepare_shim_spec", order)
     master = await Master().start()
     async with working(settings(tmp_path, master.port)):
         await master.registered()

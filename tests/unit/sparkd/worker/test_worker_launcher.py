@@ -28,7 +28,7 @@ async def test_an_adopted_process_has_cgroup_usage_and_an_explained_oom_kill(lau
     async with working(given, "leave") as worker:
         await master.registered()
         master.launch(command("sleep", "600", heap_mb=64))
-        await until(lambda: any(one.usage and one.usage.memory_mb == 42 for one in worker.running()))
+        await until(lambda: any(one.usage and one.usage.memory_mb == 42 for one in worker.running_processes()))
     async with working(given):
         await master.registered(2)
         launcher.cgroup("oom").write_text("limit")
@@ -49,14 +49,14 @@ async def test_a_supervised_driver_restarts_in_a_new_unit(launcher, tmp_path):
 
 async def test_suspended_removals_do_not_delay_other_launches(launcher, tmp_path, monkeypatch):
     resumed, suspended = threading.Event(), []
-    for module, name in ((scratch, "remove"), (staging, "remove_downloads")):
+    for module, name in ((scratch, "remove_app_directories"), (staging, "remove_downloads")):
         monkeypatch.setattr(module, name, lambda *_: suspended.append(1) or resumed.wait())
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
     master = await Master().start()
     async with working(settings(tmp_path, master.port, launcher=launcher.socket)) as worker:
         try:
             await master.registered()
-            forgetting = asyncio.create_task(worker._pool.forget_application("app-1"))
+            forgetting = asyncio.create_task(worker._pool.clean_up_finished_application("app-1"))
             master.launch(command("true"))
             await until(lambda: len(suspended) == 2)
             master.launch(command("true"), ref(2))
@@ -92,9 +92,9 @@ async def test_an_unavailable_launcher_is_a_health_error(launcher, tmp_path, mon
 def test_an_oom_kill_names_its_cause(kind, oom, text):
     process = ActiveProcess(ProcessReport(ProcessRef(kind, "a", 1), "RUNNING", 1, 900))
     process = dataclasses.replace(process, description=DriverDescription("python")) if kind == "driver" else process
-    final = restart_policy.after(process, restart_policy.explained(process, Exit(0, oom=oom, peak_mb=899)), "")
+    final = restart_policy.decide_after_exit(process, restart_policy.explain_oom_kill(process, Exit(0, oom=oom, peak_mb=899)), "")
     assert final.message.startswith("exit code 137") and text in final.message and ("raise" in final.message) == (oom == "limit")
-    assert "peak" not in restart_policy.after(process, restart_policy.explained(process, Exit(0, oom=oom)), "").message
+    assert "peak" not in restart_policy.decide_after_exit(process, restart_policy.explain_oom_kill(process, Exit(0, oom=oom)), "").message
 
 
 async def test_umask_and_ulimit_reach_a_job_up_to_the_hard_limit(launcher, tmp_path):

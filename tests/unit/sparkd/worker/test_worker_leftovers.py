@@ -7,7 +7,7 @@ from worker_harness import Master, settings, shell, until, working
 
 from sparkd.commands.reset import reset_worker
 from sparkd.core.values import ProcessRef
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.disk import scratch
 
 
@@ -30,7 +30,7 @@ async def test_a_reset_worker_deletes_the_scratch_and_the_packages_of_its_old_jo
         await master.registered()
         master.launch(shell("mkdir .downloads; touch $SPARK_LOCAL_DIRS/spill; echo $TMPDIR > new; mv new result; sleep 600"))
         await until((logs / "result").exists)
-        await worker._pool.sweep()
+        await worker._pool.remove_unused_files()
         assert (logs / ".downloads").exists() and list(tmp_path.glob("local/*/spill"))
     assert await asyncio.to_thread(reset_worker, ["--work-dir", str(given.work_dir), "--end"]) == 0
     assert not [*tmp_path.rglob("launch.json"), *tmp_path.rglob("spec.json")]
@@ -41,12 +41,12 @@ async def test_a_reset_worker_deletes_the_scratch_and_the_packages_of_its_old_jo
 
 
 async def test_a_registration_lists_the_applications_that_have_scratch(tmp_path):
-    layout = where(tmp_path / "work")
-    layout.make()
+    layout = find_layout(tmp_path / "work")
+    layout.create_directories()
     for ref in (ProcessRef("executor", "app-1", 0), ProcessRef("executor", "app-2", 0), ProcessRef("driver", "driver-1", 1)):
-        layout.attempt(ref).mkdir(parents=True)
-        scratch.make(layout, ref.owner, ())
-    scratch.over(layout, "app-2")
+        layout.attempt_control_dir(ref).mkdir(parents=True)
+        scratch.ensure_directories(layout, ref.owner, ())
+    scratch.mark_application_finished(layout, "app-2")
     master = await Master().start()
     async with working(settings(layout.root, master.port)):
         assert (await master.registered()).applications == ("app-1",)

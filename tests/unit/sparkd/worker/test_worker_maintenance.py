@@ -14,7 +14,7 @@ from sparkd.core.entities import Worker
 from sparkd.core.values import ProcessRef, WorkerInfo
 from sparkd.core.workers import DRAINED_S
 from sparkd.processes import drain_file
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.files import Layout
 from sparkd.rpc import messages as wire
 from sparkd.worker import daemon as module
@@ -28,15 +28,15 @@ async def test_drain_persists_across_restarts_until_undone(tmp_path: Path, monke
         assert not (await master.registered()).worker.drained
         master.launch(shell("touch begun; sleep 60"))
         await until((tmp_path / "driver-1/1/begun").exists)
-        drain_file.write_mode(where(tmp_path), "out")
+        drain_file.write_mode(find_layout(tmp_path), "out")
         reported = (await master.registered(2)).worker
         assert (reported.drained, reported.decommissioned, worker.state()) == (True, True, "DECOMMISSIONED")
-        assert [report.state for report in worker.running()] == ["RUNNING"]  # A drain does not stop running processes.
+        assert [report.state for report in worker.running_processes()] == ["RUNNING"]  # A drain does not stop running processes.
     async with working(given) as worker:
         assert (await master.registered(3)).worker.drained  # The first registration already reports the drain.
-        drain_file.write_mode(where(tmp_path), "end")
+        drain_file.write_mode(find_layout(tmp_path), "end")
         assert "was drained for maintenance" in (await master.report("FAILED")).message
-        drain_file.write_mode(where(tmp_path), "")
+        drain_file.write_mode(find_layout(tmp_path), "")
         assert not (await master.registered(4)).worker.decommissioned
         await until(lambda: worker.state() == "ALIVE")
     await master.stop()
@@ -51,7 +51,7 @@ async def test_drain_hands_back_drivers_that_have_not_started(tmp_path: Path, mo
         await master.registered()
         master.launch(command("true", resource=url))
         await master.report("RUNNING")  # The driver is journaled, but its jar download never completes.
-        drain_file.write_mode(where(tmp_path), "end")
+        drain_file.write_mode(find_layout(tmp_path), "end")
         assert "was drained for maintenance" in (await master.report("SUBMITTED")).message
     silent.close()
     await master.stop()
@@ -86,7 +86,7 @@ def test_work_moves_to_other_workers_and_the_drain_survives_failover() -> None:
     harness.sync()
     executors = harness.cluster.applications[app_id].executors.values()
     assert [(one.worker_id, str(one.state)) for one in executors] == [("w2", "DECOMMISSIONED"), ("w1", "RUNNING")]
-    assert "drained for maintenance" in " ".join(harness.cluster.explain("w2"))
+    assert "drained for maintenance" in " ".join(harness.cluster.explain_entity_state("w2"))
     harness.failover()
     assert harness.cluster.workers["w2"].info.drained
     assert harness.driver(harness.submit(a_driver())).state == "SUBMITTED"
@@ -122,7 +122,7 @@ def test_drained_worker_stays_listed_while_its_host_is_down_for_days() -> None:
         harness.disconnect(worker)
     harness.pass_time(2000)
     assert [str(worker.state) for worker in harness.cluster.workers.values()] == ["DEAD"] and "w2" in harness.cluster.workers
-    assert harness.cluster.json_state()["workers"][0]["drained"] is True  # type: ignore[index]
+    assert harness.cluster.state_as_spark_json()["workers"][0]["drained"] is True  # type: ignore[index]
     harness.time += DRAINED_S
     harness.settle()
     assert not harness.cluster.workers
@@ -158,7 +158,7 @@ async def test_resume_request_undoes_a_decommissioning_once(tmp_path: Path, monk
         await master.registered()
         master.send(wire.Decommission(master.epoch))
         await until(lambda: worker.state() == "DECOMMISSIONED")
-        drain_file.request_resume(where(tmp_path))
+        drain_file.request_resume(find_layout(tmp_path))
         assert not (await master.registered(2)).worker.decommissioned
-        assert not drain_file.take_resume_request(where(tmp_path))
+        assert not drain_file.consume_resume_request(find_layout(tmp_path))
     await master.stop()

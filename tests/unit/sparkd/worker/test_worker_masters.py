@@ -20,10 +20,10 @@ from sparkd.commands.reset import reset_worker
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.values import Epoch
 from sparkd.processes import supervise
-from sparkd.processes.control_dir import where
+from sparkd.processes.control_dir import find_layout
 from sparkd.processes.files import State, WorkDirError, load_state, save_state
 from sparkd.rpc import messages as wire
-from sparkd.rpc.master_links import backoff, epoch_verdict
+from sparkd.rpc.master_links import epoch_verdict, reconnect_delay_s
 from sparkd.worker.daemon import Worker, run_worker
 
 
@@ -38,7 +38,7 @@ async def test_worker_registers_its_resources_and_keeps_its_id(tmp_path: Path) -
             assert worker.address() == ("127.0.0.1", register.worker.port) and worker.leader() is not None
             ids.append((register.worker.id, register.worker.port))
     assert ids[0] == ids[1] and ids[0][0].startswith("w-2")
-    assert load_state(where(tmp_path)) == State(ids[0][0], Epoch("c1", 5), ids[0][1], ANY)
+    assert load_state(find_layout(tmp_path)) == State(ids[0][0], Epoch("c1", 5), ids[0][1], ANY)
     await master.stop()
 
 
@@ -56,9 +56,9 @@ async def test_worker_follows_the_highest_epoch_and_rejects_older_ones(tmp_path:
         new.send(wire.LaunchDriver(old.epoch, ref(3), command("touch", str(tmp_path / "old"))))
         new.launch(shell("exit 0"), ref(2))
         await new.report("FINISHED", ref(2))
-        await until(lambda: worker.figures()["refused_stale_commands_total"] == 3)
+        await until(lambda: worker.metric_values()["refused_stale_commands_total"] == 3)
         assert not (tmp_path / "old").exists() and len(old.registers) == 1
-    assert load_state(where(tmp_path)).epoch == new.epoch  # type: ignore[union-attr]
+    assert load_state(find_layout(tmp_path)).epoch == new.epoch  # type: ignore[union-attr]
     await old.stop()
     await new.stop()
 
@@ -72,7 +72,7 @@ async def test_worker_registers_with_a_leader_that_its_master_url_lacks(tmp_path
             old.send(wire.Standby(MasterAddress("127.0.0.1", new.port), old.features))
         await until(lambda: worker.state() == "ALIVE" and worker.epoch() == new.epoch)
         assert len(new.connections) == 1
-        context = worker._pool.preparer._place(tmp_path, tmp_path, None)
+        context = worker._pool.preparer._build_launch_context(tmp_path, tmp_path, None)
         assert context.masters == f"spark://127.0.0.1:{old.port},127.0.0.1:{new.port}"
     await old.stop()
     await new.stop()
@@ -92,11 +92,11 @@ async def test_worker_registers_once_with_a_leader_that_has_two_names(tmp_path: 
 
 
 async def test_epoch_persists_across_a_restart(tmp_path: Path) -> None:
-    where(tmp_path).make()
-    save_state(where(tmp_path), State("worker-1", Epoch("c1", 9), 0))
+    find_layout(tmp_path).create_directories()
+    save_state(find_layout(tmp_path), State("worker-1", Epoch("c1", 9), 0))
     master = await Master(number=8).start()
     async with working(settings(tmp_path, master.port)) as worker:
-        await until(lambda: worker.figures()["refused_stale_commands_total"] > 0)
+        await until(lambda: worker.metric_values()["refused_stale_commands_total"] > 0)
         assert worker.state() == "DISCONNECTED" and not master.registers
     await master.stop()
 
@@ -108,11 +108,11 @@ async def test_foreign_cluster_is_rejected_with_a_reset_hint(tmp_path: Path, cap
     await master.stop()
     foreign = await Master("c2", 99).start()
     async with working(settings(tmp_path, foreign.port)) as worker:
-        await until(worker.problems)
-        assert f"sparkd reset-worker --work-dir {tmp_path}" in worker.problems()[0]
+        await until(worker.operator_warnings)
+        assert f"sparkd reset-worker --work-dir {tmp_path}" in worker.operator_warnings()[0]
         assert "is the leader of cluster c2, but this worker belongs to cluster c1" in caplog.text
         foreign.launch(command("touch", str(tmp_path / "ran")))
-        await until(lambda: worker.figures()["refused_stale_commands_total"] > 0)
+        await until(lambda: worker.metric_values()["refused_stale_commands_total"] > 0)
         assert worker.state() == "DISCONNECTED" and not foreign.registers and not (tmp_path / "ran").exists()
     assert await asyncio.to_thread(reset_worker, ["--work-dir", str(tmp_path)]) == 0
     async with working(settings(tmp_path, foreign.port)):
@@ -138,7 +138,7 @@ async def test_entries_are_replayed_until_a_leader_acknowledges_them(tmp_path: P
         await until(lambda: worker.journal_backlog() == 0)
         second.send(wire.Leading(second.epoch))
         assert (await second.registered(2)).processes == ()
-        assert [entry.state for entry in worker.finished()] == ["FAILED"]
+        assert [entry.state for entry in worker.finished_processes()] == ["FAILED"]
     await second.stop()
 
 
@@ -185,10 +185,10 @@ async def test_worker_keeps_retrying_until_a_master_appears(tmp_path: Path) -> N
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
     async with working(settings(tmp_path, port)) as worker:
-        await until(worker.problems)
+        await until(worker.operator_warnings)
         master = await Master().start(port)
         await master.registered()
-        await until(lambda: worker.state() == "ALIVE" and not worker.problems())
+        await until(lambda: worker.state() == "ALIVE" and not worker.operator_warnings())
         await master.stop()
         await until(lambda: worker.state() == "DISCONNECTED")
         later = await Master(number=2).start(port)
@@ -204,10 +204,10 @@ async def test_rejected_worker_retries_its_registration(tmp_path: Path, monkeypa
     async with working(settings(tmp_path, master.port)) as worker:
         await master.registered()
         master.send(wire.Refused("the address is taken"))
-        await until(lambda: any("the address is taken" in text for text in worker.problems()))
+        await until(lambda: any("the address is taken" in text for text in worker.operator_warnings()))
         master.accepts = True
         await master.registered(2)
-        await until(lambda: worker.state() == "ALIVE" and not worker.problems())
+        await until(lambda: worker.state() == "ALIVE" and not worker.operator_warnings())
     await master.stop()
 
 
@@ -240,7 +240,7 @@ async def test_supervised_restart_waits_for_a_leader_after_the_worker_timeout(tm
         await master.stop()
         await until(lambda: not worker._pool.leader_contact.is_set())
         (work / "go1").touch()
-        await until(lambda: "restarting after" in worker.running()[0].message)
+        await until(lambda: "restarting after" in worker.running_processes()[0].message)
         await asyncio.sleep(0.3)  # Wait longer than the restart back-off.
         assert (work / "ran").read_text() == "x\n"
         again = await Master(number=2).start(port)
@@ -263,9 +263,9 @@ async def test_full_disk_is_reported_and_nothing_starts_without_a_journal_entry(
         master.launch(command("touch", str(tmp_path / "ran")))
         error = await master.report("SUBMITTED")
         assert "No space left on device" in error.message and error.seq == 0
-        assert any("accepts no new work" in text for text in worker.problems())
+        assert any("accepts no new work" in text for text in worker.operator_warnings())
         monkeypatch.setattr(os, "pwrite", real)
-        await until(lambda: worker.journal_backlog() == 0 and not worker.running() and not worker.problems())
+        await until(lambda: worker.journal_backlog() == 0 and not worker.running_processes() and not worker.operator_warnings())
         master.launch(shell("exit 0"), ref(2))
         await master.report("FINISHED", ref(2))
     assert not (tmp_path / "ran").exists()
@@ -299,19 +299,19 @@ async def test_missing_resources_are_errors(tmp_path: Path) -> None:
         master.launch(command("./tool", resource=str(tmp_path / "tool"), environment={"S": "secret"}), ref(3))
         await master.report("FINISHED", ref(3))
         assert worker.read_log("driver-1", 3, "stdout", None, 99).text == b"from tool\n"
-        assert worker.description("driver-1") == {"name": "test", "kind": "command", "command": "./tool"}
+        assert worker.job_name_and_command("driver-1") == {"name": "test", "kind": "command", "command": "./tool"}
         for bad in (("driver-9", 1, "stdout"), ("..", 1, "stdout"), ("driver-1/..", 1, "stdout"), ("driver-1", 77, "stdout")):
             with pytest.raises(KeyError):
                 worker.read_log(*bad, None, 10)
-        assert worker.description("../..") == {}
-    left = b"".join(live_files.contents(where(tmp_path).control).values())
+        assert worker.job_name_and_command("../..") == {}
+    left = b"".join(live_files.contents(find_layout(tmp_path).control).values())
     assert b"secret" not in left
     await master.stop()
 
 
 @given(st.integers(0, 100), st.booleans(), st.floats(0, 1, exclude_max=True))
 def test_backoff_is_bounded(attempt: int, urgent: bool, share: float) -> None:
-    pause = backoff(attempt, urgent, share)
+    pause = reconnect_delay_s(attempt, urgent, share)
     assert 0.05 <= pause <= (3.0 if urgent else 15.0)
     assert attempt or pause < 0.16
 
@@ -340,7 +340,7 @@ async def test_worker_registers_only_after_it_has_stored_the_epoch(tmp_path, mon
     monkeypatch.setattr("sparkd.worker.daemon.save_state", fail_once)
     master = await Master().start()
     async with working(settings(tmp_path, master.port)):
-        assert (await master.registered()).seen == load_state(where(tmp_path)).epoch == master.epoch
+        assert (await master.registered()).seen == load_state(find_layout(tmp_path)).epoch == master.epoch
     await master.stop()
 
 

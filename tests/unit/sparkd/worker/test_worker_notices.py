@@ -11,7 +11,7 @@ from worker_harness import Master, command, settings, shell, until, working
 from sparkd.core.values import Notices
 from sparkd.processes import job_files, notices, sampling
 from sparkd.rpc import messages as wire
-from sparkd.util.clock import wall_ms
+from sparkd.util.clock import unix_time_ms
 
 
 @pytest.mark.parametrize(
@@ -25,32 +25,32 @@ from sparkd.util.clock import wall_ms
     ],
 )
 def test_complete_lines_become_distinct_printable_notices(content: bytes, expected: Notices | None) -> None:
-    assert notices.parse(content) == expected
+    assert notices.parse_notices(content) == expected
 
 
 @pytest.mark.parametrize("text", [b"x" * 5000, "ä".encode() * 5000, b"\xff" * 900])
 def test_a_long_notice_is_cut(text: bytes) -> None:
-    parsed = notices.parse(b"final " + text + b"\n")
+    parsed = notices.parse_notices(b"final " + text + b"\n")
     assert parsed is not None and parsed.texts == (parsed.final,) and parsed.final.endswith("...")
     assert notices.MAX_TEXT_BYTES - 4 < len(parsed.final.encode()) <= notices.MAX_TEXT_BYTES
 
 
 def test_information_displaces_no_warning():
     lines = [f"info skipped {number}\n" for number in range(notices.MAX_TEXTS)]
-    parsed = notices.parse("".join([*lines, "warning repeated\n"]).encode())
+    parsed = notices.parse_notices("".join([*lines, "warning repeated\n"]).encode())
     assert (parsed.texts[:2], parsed.omitted) == (("repeated", "skipped 0"), 1)
 
 
 def test_a_final_notice_counts_beyond_the_limit() -> None:
     texts = [f"Skipped {number}." for number in range(notices.MAX_TEXTS + 3)]
     content = "".join(f"warning {text}\n" for text in texts) + "final Overlap.\nwarning Last.\n"
-    assert notices.parse(content.encode()) == Notices((*texts[: notices.MAX_TEXTS], "Overlap."), omitted=4, final="Overlap.")
+    assert notices.parse_notices(content.encode()) == Notices((*texts[: notices.MAX_TEXTS], "Overlap."), omitted=4, final="Overlap.")
 
 
 def test_only_both_ends_of_a_large_file_are_read(tmp_path: Path) -> None:
     filler = b"warning " + b"x" * notices.READ_BYTES + b"\n"
     (tmp_path / notices.FILE).write_bytes(b"warning First.\n" + filler + b"warning Middle.\n" + filler + b"final Last.\n")
-    assert notices.read(tmp_path) == Notices(("First.", "Last."), final="Last.")
+    assert notices.read_notices(tmp_path) == Notices(("First.", "Last."), final="Last.")
 
 
 @pytest.mark.parametrize("kind", ["symbolic link", "hard link", "FIFO", "directory"])
@@ -66,7 +66,7 @@ def test_only_a_regular_file_is_read(tmp_path: Path, kind: str) -> None:
         os.mkfifo(path)
     else:
         path.mkdir()
-    assert notices.read(tmp_path) is None
+    assert notices.read_notices(tmp_path) is None
 
 
 async def test_notices_arrive_in_heartbeats_and_outlive_their_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -91,7 +91,7 @@ async def test_a_driver_that_exits_before_a_sample_reports_its_notices(tmp_path:
     monkeypatch.setattr(sampling, "SAMPLE_S", 3600.0)
     master = await Master().start()
     script = 'printf "warning %s\\n" "$SPARKD_DRIVER_DIR" $SPARKD_ATTEMPT_STARTED_MS >>"$SPARKD_NOTICES_FILE"; touch result; exit 1'
-    before_ms = wall_ms()
+    before_ms = unix_time_ms()
     async with working(settings(tmp_path / "work", master.port)):
         await master.registered()
         master.launch(command("/bin/sh", "-c", script, retries=1))
@@ -101,4 +101,4 @@ async def test_a_driver_that_exits_before_a_sample_reports_its_notices(tmp_path:
     directory, started_ms = report.usage.notices.texts
     assert before_ms <= int(started_ms) <= report.ended_ms
     assert Path(directory) == (tmp_path / "work/driver-1/1").resolve()
-    assert job_files.all_changes(Path(directory)) == (["result"], [])
+    assert job_files.list_all_changes(Path(directory)) == (["result"], [])

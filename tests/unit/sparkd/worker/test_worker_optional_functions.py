@@ -75,13 +75,13 @@ async def test_jobs_finish_and_their_files_can_be_read(launcher, tmp_path):
     results.mkdir(parents=True)
     spec = ShimSpec(["/bin/sh", "-c", "seq 3 >rows"], {"PATH": os.defpath}, logs, 1000, 1, 1.0, working_directory=results)
     run = Run(tmp_path / "control")
-    exit_ = await run.start(replace(spec, unit=unit, results=results)) or await run.find() or await run.wait()
+    exit_ = await run.start(replace(spec, unit=unit, results=results)) or await run.read_exit_or_attach() or await run.wait_for_exit()
     assert (exit_.code, exit_.lost) == (0, "")
     assert (logs / "stderr").read_text() == ""
 
     # The output on stderr exceeds a pipe's capacity, and must not block the command.
     command = ["/bin/sh", "-c", f"seq 100000 >&2; cat {results}/rows"]
-    async with launcher_client.output_of(unit, command) as output:
+    async with launcher_client.stream_command_output(unit, command) as output:
         assert await output.read() == b"1\n2\n3\n"
     assert Path("/dev/null").stat().st_mode & 0o777 == 0o666
 

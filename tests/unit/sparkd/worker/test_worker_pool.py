@@ -18,8 +18,8 @@ from worker_harness import Master, ref, settings, shell, until, working
 
 from sparkd.processes import orphan_scan as living_shims
 from sparkd.processes import pool, shim, supervise
-from sparkd.processes.control_dir import where
-from sparkd.processes.files import write_private
+from sparkd.processes.control_dir import find_layout
+from sparkd.processes.files import write_private_json
 from sparkd.processes.journal import Contents, Journal
 from sparkd.processes.runs import Run
 from sparkd.worker.daemon import Worker
@@ -52,7 +52,7 @@ async def driver_pid(work: Path) -> int:
 
 
 def run_names(work: Path) -> list[str]:
-    return sorted(path.name for path in where(work).attempt(ref()).iterdir() if path.is_dir())
+    return sorted(path.name for path in find_layout(work).attempt_control_dir(ref()).iterdir() if path.is_dir())
 
 
 def defect(*_: object) -> NoReturn:
@@ -76,7 +76,7 @@ async def test_restarted_driver_does_not_run_again_after_journal_loss(tmp_path: 
         async with cluster(tmp_path) as (master, _):
             master.launch(shell(SUCCEED_ON_RUN_4, supervise=True))
             assert (await master.report("FINISHED")).runs == 4
-        where(tmp_path).journal.unlink()
+        find_layout(tmp_path).journal_file.unlink()
     assert (tmp_path / "driver-1/1/ran").read_text() == "x\n" * 4
 
 
@@ -85,7 +85,7 @@ def test_launch_does_not_scan_proc(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
     async def scenario() -> None:
         async with cluster(tmp_path) as (master, _):
-            monkeypatch.setattr(living_shims, "_entries", lambda directory: listed.append(directory) or [])
+            monkeypatch.setattr(living_shims, "_list_directory", lambda directory: listed.append(directory) or [])
             master.launch(shell("exit 0"))
             await master.report("FINISHED")
 
@@ -95,19 +95,19 @@ def test_launch_does_not_scan_proc(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
 async def test_launch_finds_a_live_shim_that_was_not_adopted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The journal is lost, and the run directory is deleted between the startup scan and the adoption."""
-    layout = where(tmp_path)
+    layout = find_layout(tmp_path)
 
     def scan_then_delete(_: object) -> frozenset[Path]:
-        monkeypatch.setattr(pool, "restore_live_shims", living_shims.restore_live_shims)
-        found = living_shims.restore_live_shims(layout)
-        shutil.rmtree(layout.attempt(ref()))
+        monkeypatch.setattr(pool, "restore_live_shim_files", living_shims.restore_live_shim_files)
+        found = living_shims.restore_live_shim_files(layout)
+        shutil.rmtree(layout.attempt_control_dir(ref()))
         return found
 
     async with cluster(tmp_path, "leave") as (master, _):
         master.launch(shell(SLEEP))
         pid = await driver_pid(tmp_path)
-    layout.journal.unlink()
-    monkeypatch.setattr(pool, "restore_live_shims", scan_then_delete)
+    layout.journal_file.unlink()
+    monkeypatch.setattr(pool, "restore_live_shim_files", scan_then_delete)
     async with cluster(tmp_path) as (master, _):
         master.launch(shell(SLEEP))
         master.end()
@@ -115,7 +115,9 @@ async def test_launch_finds_a_live_shim_that_was_not_adopted(tmp_path: Path, mon
         assert not is_running(pid)
 
 
-@pytest.mark.parametrize(("owner", "name"), [(pool, "about"), (Journal, "entry"), (Journal, "_write"), (Contents, "apply")])
+@pytest.mark.parametrize(
+    ("owner", "name"), [(pool, "web_ui_fields"), (Journal, "append_report"), (Journal, "_write_records"), (Contents, "apply_record")]
+)
 async def test_unexpected_error_at_launch_fails_the_driver(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, owner: object, name: str
 ) -> None:
@@ -125,8 +127,8 @@ async def test_unexpected_error_at_launch_fails_the_driver(
             patch.setattr(owner, name, defect)
             master.launch(shell(SLEEP))
             assert "injected defect" in (await master.report("ERROR")).message
-            await until(lambda: not worker.running(), "the driver is released")
-        assert worker.used() == (0, 0)
+            await until(lambda: not worker.running_processes(), "the driver is released")
+        assert worker.used_cores_and_memory() == (0, 0)
         master.acknowledges = True
         master.launch(shell("exit 0"), ref(2))
         await master.report("FINISHED", ref(2))
@@ -139,19 +141,19 @@ async def test_unexpected_error_at_adoption_kills_the_driver(tmp_path: Path, mon
         master.launch(shell(SLEEP))
         pid = await driver_pid(tmp_path)
     if shim_hangs:
-        os.kill(int(shim.stat_fields(pid)[1]), signal.SIGSTOP)
-    monkeypatch.setattr(pool.Pool, "_found", defect)
+        os.kill(int(shim.read_proc_stat_fields(pid)[1]), signal.SIGSTOP)
+    monkeypatch.setattr(pool.Pool, "_wait_for_existing_run", defect)
     async with cluster(tmp_path, driver_terminate_timeout_s=0.05) as (master, _):
         await master.report("ERROR")
         assert not is_running(pid)
 
 
 async def test_driver_is_released_when_its_run_cannot_be_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Run, "find", defect)
+    monkeypatch.setattr(Run, "read_exit_or_attach", defect)
     async with cluster(tmp_path) as (master, worker):
         master.launch(shell("exit 0"))
         assert "may still be running" in (await master.report("ERROR")).message
-        await until(lambda: not worker.running(), "the driver is released")
+        await until(lambda: not worker.running_processes(), "the driver is released")
 
 
 async def test_cleanup_error_does_not_change_the_final_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -161,7 +163,7 @@ async def test_cleanup_error_does_not_change_the_final_state(tmp_path: Path, mon
         task = (await until(lambda: worker._pool.active.get(ref()))).task
         assert task is not None
         await asyncio.wait([task])
-        assert [report.state for report in worker.finished()] == ["FINISHED"]
+        assert [report.state for report in worker.finished_processes()] == ["FINISHED"]
 
 
 async def test_kill_of_unknown_driver_does_not_block_commands_on_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -170,14 +172,14 @@ async def test_kill_of_unknown_driver_does_not_block_commands_on_a_full_disk(tmp
         master.launch(shell(SLEEP))
         pid = await driver_pid(tmp_path)
         with monkeypatch.context() as patch:
-            patch.setattr(Journal, "_write", disk_full)
+            patch.setattr(Journal, "_write_records", disk_full)
             master.end(unknown)
             master.launch(shell("exit 0"), unknown)
             master.end()
             await master.report("KILLED")
             assert not is_running(pid)
         await until(lambda: any(entry.ref == unknown and entry.seq for entry in master.entries()), "the kill is journaled")
-        await until(lambda: not worker.running(), "both drivers are released")
+        await until(lambda: not worker.running_processes(), "both drivers are released")
         assert {entry.state for entry in master.entries() if entry.ref == unknown} == {"KILLED"}
     assert not (tmp_path / "driver-2").exists()
 
@@ -187,7 +189,7 @@ async def test_driver_is_requeued_when_the_disk_fills_during_its_start(tmp_path:
         with monkeypatch.context() as patch:
 
             async def start(run: Run, *_: object) -> supervise.Exit:
-                write_private(run.control / "spec.json", {})
+                write_private_json(run.control / "spec.json", {})
                 patch.setattr(shim, "write_json", disk_full)
                 return supervise.Exit(error="cannot write exit.tmp: No space left on device", error_code=supervise.UNWRITABLE)
 

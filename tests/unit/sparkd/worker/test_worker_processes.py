@@ -21,7 +21,7 @@ async def test_a_command_runs_and_its_exit_is_reported(tmp_path: Path) -> None:
         assert worker.read_log("driver-1", 1, "stdout", None, 100).text == b"out\n"
         assert worker.read_log("driver-1", 1, "stderr", None, 100).text == b"err\n"
         await until(lambda: worker.journal_backlog() == 0, "acknowledged")
-        assert not worker.running() and worker.used() == (0, 0)
+        assert not worker.running_processes() and worker.used_cores_and_memory() == (0, 0)
     await master.stop()
 
 

@@ -10,11 +10,11 @@ import pytest
 import spark_homes
 from worker_harness import Master, command, ref, settings, shell, until, working
 
-from sparkd.config.loader import load_worker
+from sparkd.config.loader import load_worker_settings
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes import discovery
-from sparkd.processes.control_dir import where
-from sparkd.processes.discovery import DiscoveryError, discover
+from sparkd.processes.control_dir import find_layout
+from sparkd.processes.discovery import DiscoveryError, discover_resources
 from sparkd.rpc import messages as wire
 from sparkd.settings import WorkerSettings
 from sparkd.worker.daemon import run_worker
@@ -33,7 +33,7 @@ def script(path: Path, reported_status: str, code: int = 0) -> Path:
 
 def asking(amount: object, program: object = "", **more: str) -> WorkerSettings:
     options = {"spark.worker.resource.gpu.amount": amount, "spark.worker.resource.gpu.discoveryScript": program, **more}
-    return load_worker([URL], {"SPARK_WORKER_OPTS": " ".join(f"-D{key}={value}" for key, value in options.items() if value != "")})
+    return load_worker_settings([URL], {"SPARK_WORKER_OPTS": " ".join(f"-D{key}={value}" for key, value in options.items() if value != "")})
 
 
 def allocated(path: Path, *found: tuple[str, str, list[str]]) -> Path:
@@ -43,9 +43,13 @@ def allocated(path: Path, *found: tuple[str, str, list[str]]) -> Path:
 
 
 def test_all_discovered_addresses_are_offered(tmp_path: Path) -> None:
-    found = discover(asking(2, script(tmp_path / "gpus", FOUR)))
+    found = discover_resources(asking(2, script(tmp_path / "gpus", FOUR)))
     assert found.resources == {"gpu": ("0", "1", "2", "3")}
-    assert discover(asking(0, script(tmp_path / "gpus", FOUR))).resources == {} == discover(load_worker([URL], {})).resources
+    assert (
+        discover_resources(asking(0, script(tmp_path / "gpus", FOUR))).resources
+        == {}
+        == discover_resources(load_worker_settings([URL], {})).resources
+    )
 
 
 def test_discovery_script_inherits_spark_env_but_no_secret(tmp_path: Path) -> None:
@@ -55,14 +59,14 @@ def test_discovery_script_inherits_spark_env_but_no_secret(tmp_path: Path) -> No
     program.chmod(0o755)
     options = f"-Dspark.worker.resource.gpu.amount=1 -Dspark.worker.resource.gpu.discoveryScript={program}"
     environ = {"SPARK_CONF_DIR": str(tmp_path), "SPARK_WORKER_OPTS": options, "SPARKD_SECRET": "hush", "PATH": "/usr/bin:/bin"}
-    assert discover(load_worker([URL], environ)).resources == {"gpu": ("7",)}
+    assert discover_resources(load_worker_settings([URL], environ)).resources == {"gpu": ("7",)}
 
 
 def test_resources_can_be_configured_in_a_properties_file(tmp_path: Path) -> None:
     program = script(tmp_path / "gpus", FOUR)
     lines = f"spark.worker.resource.gpu.amount 1\nspark.worker.resource.gpu.discoveryScript {program}\nspark.worker.resource.gpu.vendor x\n"
     (tmp_path / "spark-defaults.conf").write_text(lines)
-    assert discover(load_worker([URL], {"SPARK_CONF_DIR": str(tmp_path)})).resources == {"gpu": ("0", "1", "2", "3")}
+    assert discover_resources(load_worker_settings([URL], {"SPARK_CONF_DIR": str(tmp_path)})).resources == {"gpu": ("0", "1", "2", "3")}
 
 
 def test_resources_file_overrides_discovery_scripts(tmp_path: Path) -> None:
@@ -70,9 +74,9 @@ def test_resources_file_overrides_discovery_scripts(tmp_path: Path) -> None:
         tmp_path / "mine.json", ("spark.worker", "gpu", ["7"]), ("spark.driver", "gpu", ["8"]), ("spark.worker", "fpga", ["f1", "f2"])
     )
     more = {"spark.worker.resourcesFile": str(given)}
-    assert discover(asking(1, "/no/such/script", **more)).resources == {"gpu": ("7",), "fpga": ("f1", "f2")}
+    assert discover_resources(asking(1, "/no/such/script", **more)).resources == {"gpu": ("7",), "fpga": ("f1", "f2")}
     with pytest.raises(DiscoveryError, match=r"gpu\.amount = 2, but .*mine\.json reports only 1 \(7\)"):
-        discover(asking(2, **more))
+        discover_resources(asking(2, **more))
 
 
 @pytest.mark.parametrize(
@@ -89,23 +93,23 @@ def test_resources_file_overrides_discovery_scripts(tmp_path: Path) -> None:
 )
 def test_invalid_script_output_error_names_the_key(reported_status: str, code: int, why: str, tmp_path: Path) -> None:
     with pytest.raises(DiscoveryError, match=why):
-        discover(asking(5, script(tmp_path / "gpus", reported_status, code)))
+        discover_resources(asking(5, script(tmp_path / "gpus", reported_status, code)))
 
 
 def test_missing_invalid_or_hanging_discovery_source_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(DiscoveryError, match=r"no addresses are configured: set a discoveryScript"):
-        discover(asking(1))
+        discover_resources(asking(1))
     with pytest.raises(DiscoveryError, match="cannot be run: No such file"):
-        discover(asking(1, tmp_path / "none"))
+        discover_resources(asking(1, tmp_path / "none"))
     (tmp_path / "odd").write_text("{")
     for path, why in (("none", "No such file"), ("odd", "not valid JSON")):
         with pytest.raises(DiscoveryError, match=why):
-            discover(asking(1, **{"spark.worker.resourcesFile": str(tmp_path / path)}))
+            discover_resources(asking(1, **{"spark.worker.resourcesFile": str(tmp_path / path)}))
     monkeypatch.setattr(discovery, "SCRIPT_S", 0.2)
     hangs = script(tmp_path / "hangs", "")
     hangs.write_text("#!/bin/sh\nsleep 60 & sleep 60\n")
     with pytest.raises(DiscoveryError, match=r"timed out after 0\.2 s"):
-        discover(asking(1, hangs))
+        discover_resources(asking(1, hangs))
 
 
 def test_worker_does_not_start_without_its_configured_gpus(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
@@ -124,7 +128,7 @@ async def test_driver_keeps_its_addresses_across_worker_restarts(tmp_path: Path)
         master.send(wire.LaunchDriver(master.epoch, ref(), lasts, {"gpu": ("1", "2")}))
         assert (await master.report("RUNNING")).resources == {"gpu": ("1", "2")}
         await until(lambda: (tmp_path / "resources-seen").exists() and (tmp_path / "resources-seen").read_text())
-        assert [report.resources for report in worker.running()] == [{"gpu": ("1", "2")}]
+        assert [report.resources for report in worker.running_processes()] == [{"gpu": ("1", "2")}]
     assert json.loads((tmp_path / "resources-seen").read_text()) == [
         {"id": {"componentName": "spark.driver", "resourceName": "gpu"}, "addresses": ["1", "2"]}
     ]
@@ -132,7 +136,7 @@ async def test_driver_keeps_its_addresses_across_worker_restarts(tmp_path: Path)
         async with working(given, "leave"):
             register = await master.registered(times)
             assert [reported.resources for reported in register.processes] == [{"gpu": ("1", "2")}]
-        where(tmp_path).journal.unlink()
+        find_layout(tmp_path).journal_file.unlink()
     async with working(given):
         await master.registered(4)
         second = ref(1, "driver-2")
@@ -175,8 +179,8 @@ def test_python_and_jvm_drivers_receive_the_resources_file_as_a_property() -> No
 
     place = launch.LaunchContext("w1", private="/p")
     held = {"gpu": ("0",)}
-    python = launch.driver(ref(), DriverDescription("python", resource="/a.py"), place, "/a.py", None, held)
+    python = launch.build_driver_launch(ref(), DriverDescription("python", resource="/a.py"), place, "/a.py", None, held)
     assert "spark.driver.resourcesFile=/p/resources.json\n" in python.files["spark.properties"]
-    jvm = launch.driver(ref(), DriverDescription("jvm", main_class="Main"), place, "/a.jar", None, held)
+    jvm = launch.build_driver_launch(ref(), DriverDescription("jvm", main_class="Main"), place, "/a.jar", None, held)
     assert '"-Dspark.driver.resourcesFile=/p/resources.json"' in jvm.files["java.options"]
     assert json.loads(jvm.files["resources.json"])[0]["addresses"] == ["0"]

@@ -17,9 +17,9 @@ from worker_harness import Master, Separate, command, ref, settings, shell, unti
 from sparkd.core import codec
 from sparkd.core.values import DriverDescription, ProcessReport
 from sparkd.processes import control_repair, supervise
-from sparkd.processes.control_dir import where
-from sparkd.processes.files import Lock, WorkDirError, write_private
-from sparkd.processes.journal import Journal, parse
+from sparkd.processes.control_dir import find_layout
+from sparkd.processes.files import Lock, WorkDirError, write_private_json
+from sparkd.processes.journal import Journal, replay_journal
 
 LASTING = "echo $$ > pid; echo x >> ran; while [ ! -e go ]; do sleep 0.02; done; exit 5"
 
@@ -80,7 +80,7 @@ async def test_systemd_restart_leaves_processes_running(tmp_path: Path, monkeypa
     systemctl.chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
     monkeypatch.setenv("INVOCATION_ID", "1")
-    monkeypatch.setattr("sparkd.processes.service.unit_of", lambda _: "spark-worker.service")
+    monkeypatch.setattr("sparkd.processes.service.parse_systemd_unit", lambda _: "spark-worker.service")
     master, work = await Master().start(), tmp_path / "driver-1/1"
     async with working(settings(tmp_path, master.port), "leave") as worker:
         await master.registered()
@@ -105,7 +105,7 @@ async def test_supervised_driver_that_failed_during_downtime_waits_for_a_leader(
     (work / "go").touch()
     await until(lambda: not is_running(pid))
     async with working(settings(tmp_path, port)) as alone:
-        await until(lambda: "restarting after" in alone.running()[0].message)
+        await until(lambda: "restarting after" in alone.running_processes()[0].message)
         await asyncio.sleep(0.3)  # Wait longer than the restart back-off.
         assert (work / "ran").read_text() == "x\n"
         later = Master(number=2)
@@ -118,14 +118,14 @@ async def test_supervised_driver_that_failed_during_downtime_waits_for_a_leader(
 
 async def crashed_before_the_start(tmp_path: Path) -> None:
     """Create the state after a crash: the journal has a start entry, but no shim has started the run."""
-    layout = where(tmp_path)
-    layout.make()
+    layout = find_layout(tmp_path)
+    layout.create_directories()
     body = {"ref": codec.encode(ref()), "description": codec.encode(shell("echo x >> ran"))}
-    write_private(layout.attempt(ref()) / "launch.json", body)
-    journal = Journal(layout.journal)
-    await journal.entry(ProcessReport(ref(), "RUNNING", 1, 64))
+    write_private_json(layout.attempt_control_dir(ref()) / "launch.json", body)
+    journal = Journal(layout.journal_file)
+    await journal.append_report(ProcessReport(ref(), "RUNNING", 1, 64))
     await journal.close()
-    (layout.attempt(ref()) / "1-1").mkdir()  # This is the control directory that the shim would have used.
+    (layout.attempt_control_dir(ref()) / "1-1").mkdir()  # This is the control directory that the shim would have used.
 
 
 async def test_crash_between_journal_write_and_launch_starts_the_driver_once(tmp_path: Path) -> None:
@@ -154,8 +154,8 @@ async def test_journaled_kill_request_is_executed_after_a_crash(tmp_path: Path) 
     async with working(settings(tmp_path, master.port), "leave"):
         await master.registered()
         pid = await started(master, work, shell(LASTING, supervise=True))
-    journal = Journal(where(tmp_path).journal)
-    await journal.end(ref(), "killed by request")
+    journal = Journal(find_layout(tmp_path).journal_file)
+    await journal.append_kill_request(ref(), "killed by request")
     await journal.close()
     async with working(settings(tmp_path, master.port)):
         killed = await master.report("KILLED")
@@ -168,7 +168,7 @@ async def test_a_lost_journal_loses_no_process(tmp_path: Path) -> None:
     async with working(settings(tmp_path, master.port), "leave"):
         await master.registered()
         pid = await started(master, work, shell(LASTING))
-    where(tmp_path).journal.unlink()
+    find_layout(tmp_path).journal_file.unlink()
     async with working(settings(tmp_path, master.port)):
         register = await master.registered(2)
         assert [(entry.ref, entry.state, entry.cores) for entry in register.processes] == [(ref(), "RUNNING", 1)]
@@ -181,7 +181,7 @@ async def test_a_lost_journal_loses_no_process(tmp_path: Path) -> None:
 @pytest.mark.parametrize("supervised", [True, False])
 async def test_files_deleted_while_the_worker_runs_are_recreated(tmp_path: Path, supervised: bool) -> None:
     work = tmp_path / "work"
-    layout = where(work)
+    layout = find_layout(work)
     master = await Master().start()
     worker = await Separate(work, master.port).start()
     first = await master.registered()
@@ -190,14 +190,14 @@ async def test_files_deleted_while_the_worker_runs_are_recreated(tmp_path: Path,
     pid = await started(master, tmp_path, shell(f"cd {tmp_path}; {LASTING}", supervised))
     shutil.rmtree(work, ignore_errors=True)
     shutil.rmtree(layout.control, ignore_errors=True)
-    await until(lambda: (layout.attempt(ref()) / "launch.json").exists(), "its files are there again")
+    await until(lambda: (layout.attempt_control_dir(ref()) / "launch.json").exists(), "its files are there again")
     with pytest.raises(WorkDirError, match="another worker"):
         Lock(layout)
     assert await worker.end(signal.SIGKILL) == -9
     async with working(settings(work, master.port)) as again:
         assert (await master.registered(2)).worker.id == first.worker.id
-        assert [reported.state for reported in again.finished()] == ["FAILED"]
-        assert is_running(pid) and again._pool.active[ref()].supervise == supervised
+        assert [reported.state for reported in again.finished_processes()] == ["FAILED"]
+        assert is_running(pid) and again._pool.active[ref()].is_supervised == supervised
         master.end()
         await master.report("KILLED")
     await master.stop()
@@ -222,7 +222,7 @@ async def test_exit_status_survives_moved_or_deleted_control_files(
 ) -> None:
     monkeypatch.setattr(control_repair, "CHECK_INTERVAL_S", 0.02)
     master, work = await Master().start(), tmp_path / "work/driver-1/1"
-    layout = where(tmp_path / "work")
+    layout = find_layout(tmp_path / "work")
     async with working(settings(layout.root, master.port), "leave"):
         await master.registered()
         await started(master, work, shell(LASTING))
@@ -230,8 +230,8 @@ async def test_exit_status_survives_moved_or_deleted_control_files(
         await master.registered(2)
         await until(lambda: (run := again._pool.active[ref()].run) and run.started, "it is adopted")
         tidy(layout.control)
-        await until(lambda: list(layout.runs.glob("*/*/launch.json")) and layout.journal.exists(), "its files are there again")
-        await until(lambda: list(layout.runs.glob("*/*/*/started.json")))
+        await until(lambda: list(layout.runs_dir.glob("*/*/launch.json")) and layout.journal_file.exists(), "its files are there again")
+        await until(lambda: list(layout.runs_dir.glob("*/*/*/started.json")))
         (work / "go").touch()
         assert (await master.report("FAILED")).exit_code == 5
         assert (work / "ran").read_text() == "x\n"
@@ -244,18 +244,18 @@ def delete_only_the_run(control):
 
 @pytest.mark.parametrize("tidy", [move_all, delete_runs, delete_only_the_run])
 async def test_exit_status_survives_deletion_just_before_adoption(tmp_path, monkeypatch, tidy):
-    layout, work = where(tmp_path / "work"), tmp_path / "work/driver-1/1"
+    layout, work = find_layout(tmp_path / "work"), tmp_path / "work/driver-1/1"
 
     async def late(pool, process):
         monkeypatch.undo()
         tidy(layout.control)
-        return await pool._found(process)
+        return await pool._wait_for_existing_run(process)
 
     master = await Master().start()
     async with working(settings(layout.root, master.port), "leave") as first:
         await master.registered()
         await started(master, work, shell(LASTING))
-    monkeypatch.setattr(type(first._pool), "_found", late)
+    monkeypatch.setattr(type(first._pool), "_wait_for_existing_run", late)
     async with working(settings(layout.root, master.port)) as again:
         await master.registered(2)
         await until(lambda: (run := again._pool.active[ref()].run) and run.started, "it is adopted")
@@ -274,7 +274,7 @@ async def test_killed_shim_causes_a_failure_or_a_supervised_restart(tmp_path: Pa
             which, work = ref(1, f"driver-{number}"), tmp_path / f"driver-{number}/1"
             master.launch(shell("echo x >> ran; test $(wc -l < ran) = 2 && exit 0; sleep 1000", again), which)
             await until(lambda work=work: (work / "ran").exists() and (work / "ran").read_text())  # type: ignore[misc]
-            started = json.loads((worker._layout.attempt(which) / "1-1/started.json").read_text())
+            started = json.loads((worker._layout.attempt_control_dir(which) / "1-1/started.json").read_text())
             os.kill(started["keeper_pid"], signal.SIGKILL)
             await until(lambda started=started: not is_running(started["pid"]))  # type: ignore[misc]
         failed = await master.report("FAILED", ref(1, "driver-1"))
@@ -309,10 +309,10 @@ async def test_retention_and_clean_up(tmp_path: Path) -> None:
             master.launch(shell("exit 0"), ref(1, f"driver-{number}"))
             await master.report("FINISHED", ref(1, f"driver-{number}"))
             await until(lambda: worker.journal_backlog() == 0)
-        assert [entry.ref.owner for entry in worker.finished()] == ["driver-6", "driver-5", "driver-4"]
+        assert [entry.ref.owner for entry in worker.finished_processes()] == ["driver-6", "driver-5", "driver-4"]
         await until(lambda: not (tmp_path / "driver-6").exists() and not (tmp_path / "driver-1").exists())
-        assert (tmp_path / "driver-0/1").exists() and worker.used() == (1, 64)
-        await until(lambda: worker.figures()["cleaned_directories_total"] == 6)
+        assert (tmp_path / "driver-0/1").exists() and worker.used_cores_and_memory() == (1, 64)
+        await until(lambda: worker.metric_values()["cleaned_directories_total"] == 6)
     await master.stop()
 
 
@@ -320,8 +320,8 @@ async def test_kill_request_is_in_the_journal_before_the_process_is_signalled(tm
     master, work = await Master().start(), tmp_path / "driver-1/1"
     async with working(settings(tmp_path, master.port, driver_terminate_timeout_s=60.0)):
         await master.registered()
-        await started(master, work, shell(f"trap 'trap \"\" TERM; cp {where(tmp_path).journal} seen; exit' TERM; {LASTING}"))
+        await started(master, work, shell(f"trap 'trap \"\" TERM; cp {find_layout(tmp_path).journal_file} seen; exit' TERM; {LASTING}"))
         master.end(why="cancelled")
         await master.report("KILLED")
-    assert parse((work / "seen").read_bytes())[0].known[ref()].end == "cancelled"
+    assert replay_journal((work / "seen").read_bytes())[0].known[ref()].end == "cancelled"
     await master.stop()

@@ -44,9 +44,9 @@ def traced_kill(kill):
     return wrapper
 
 os.fsync = fsync
-shim.DisconnectDeadline.has_expired = lambda deadline: os.path.exists(deadline.path)
-shim.LauncherLink.kill = traced_kill(shim.LauncherLink.kill)
-shim.Shim.signal_all = traced_kill(shim.Shim.signal_all)
+shim.DisconnectDeadline.is_disconnect_timeout_expired = lambda deadline: os.path.exists(deadline.path)
+shim.LauncherLink.kill_command = traced_kill(shim.LauncherLink.kill_command)
+shim.Shim.signal_all_processes = traced_kill(shim.Shim.signal_all_processes)
 result_sync.sync_file_system = lambda directory: trace("syncfs")
 result_sync.__file__ = __file__
 sys.exit(shim.main() if sys.argv[1] == "-" else result_sync.main(sys.argv[1]))
@@ -79,7 +79,11 @@ class Disk:
         argv = ["/bin/sh", "-ec", script]
         spec = ShimSpec(argv, {"PATH": os.defpath}, self.logs, 1000, 1, 1.0, working_directory=directory, unit=unit, results=directory)
         run = Run(self.root / "control")
-        return await run.start(replace(spec, disconnect_timeout=disconnect_timeout)) or await run.find() or await run.wait()
+        return (
+            await run.start(replace(spec, disconnect_timeout=disconnect_timeout))
+            or await run.read_exit_or_attach()
+            or await run.wait_for_exit()
+        )
 
 
 @pytest.fixture
@@ -121,7 +125,7 @@ async def test_private_files_are_flushed_by_their_account(launcher, other_users,
     monkeypatch.setattr(prefork, "SCRIPT", disk.script)
     monkeypatch.setattr(sys, "executable", other_users.python)
     disk.logs.mkdir(parents=True)
-    job_dirs.share(disk.logs / job_dirs.WORK, ALICE, job_dirs.WRITE)
+    job_dirs.create_dir_with_acl(disk.logs / job_dirs.WORK, ALICE, job_dirs.WRITE)
     script = "mkdir -m 700 out; mkdir -m 0 closed; touch out/rows unreadable; chmod 600 out/rows; chmod 0 unreadable"
     assert (await disk.run(script, Unit(launcher.socket, str(ALICE)))).code == 0
     assert {path for path in disk.flushed() if path.startswith("work/")} == {"work/out", "work/out/rows"}
@@ -212,7 +216,7 @@ def test_a_flush_needs_no_threads(tmp_path, monkeypatch):
 def test_the_cleanup_replaces_the_record_of_uploads_durably(tmp_path, monkeypatch):
     (tmp_path / "job").mkdir()
     (tmp_path / "job/main.py").touch()
-    job_files.record_staged(tmp_path, tmp_path / "job")
+    job_files.record_staged_files(tmp_path, tmp_path / "job")
     flushed = []
     monkeypatch.setattr(result_sync, "sync_path", lambda path: flushed.append((Path(path).name, (tmp_path / ".staged.json.tmp").exists())))
     staged_files.remove("driver", str(tmp_path))

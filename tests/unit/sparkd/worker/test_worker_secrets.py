@@ -5,7 +5,7 @@ import sys
 from worker_harness import SECRET, Master, settings, until, working
 
 from sparkd.config.precedence import PORTABLE_FILE
-from sparkd.config.supplied_secrets import fingerprint
+from sparkd.config.supplied_secrets import fingerprint_secret
 from sparkd.core.values import INHERITS_PROPERTY, DriverDescription
 from sparkd.worker.secret_fingerprints import SecretFingerprints
 
@@ -36,13 +36,13 @@ async def test_a_supervised_restart_gets_the_current_secret_and_keeps_its_progra
     master = await Master().start()
     try:
         async with working(settings(tmp_path / "work", master.port, environment=environment)):
-            assert (await master.registered()).worker.secret_fingerprints == {KEY: fingerprint(KEY, "leaked", SECRET)}
+            assert (await master.registered()).worker.secret_fingerprints == {KEY: fingerprint_secret(KEY, "leaked", SECRET)}
             properties = {INHERITS_PROPERTY: "true"}
             master.launch(DriverDescription("python", resource=str(conf / "job.py"), properties=properties, supervise=True))
             ended = await until(lambda: [entry for entry in master.entries() if entry.state != "RUNNING"], "the driver's exit")
             assert (ended[0].state, ended[0].runs) == ("FINISHED", 2)
             assert "rotated" in (conf / "seen").read_text()
-            rotated = {KEY: fingerprint(KEY, "rotated", SECRET)}
+            rotated = {KEY: fingerprint_secret(KEY, "rotated", SECRET)}
             await until(lambda: master.registers[-1].worker.secret_fingerprints == rotated, "the new fingerprint")
     finally:
         await master.stop()
@@ -51,11 +51,11 @@ async def test_a_supervised_restart_gets_the_current_secret_and_keeps_its_progra
 def test_a_worker_reports_only_the_secrets_that_all_its_spark_versions_inherit(tmp_path):
     directories = [configure(tmp_path / name, f"{KEY} same\nspark.other.password {name}") for name in ("a", "b")]
     secrets = SecretFingerprints(directories, SECRET)
-    assert secrets.refresh()
+    assert secrets.refresh_fingerprints()
     assert list(secrets.current) == [KEY]
-    assert not secrets.refresh()
-    assert secrets.refresh((SECRET, b"new secret"))
-    assert secrets.current[KEY].split() == [fingerprint(KEY, "same", SECRET), fingerprint(KEY, "same", b"new secret")]
+    assert not secrets.refresh_fingerprints()
+    assert secrets.refresh_fingerprints((SECRET, b"new secret"))
+    assert secrets.current[KEY].split() == [fingerprint_secret(KEY, "same", SECRET), fingerprint_secret(KEY, "same", b"new secret")]
     (directories[0] / PORTABLE_FILE).unlink()
-    assert secrets.refresh()
+    assert secrets.refresh_fingerprints()
     assert not secrets.current

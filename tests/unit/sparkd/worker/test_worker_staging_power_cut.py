@@ -24,7 +24,7 @@ def downloads(monkeypatch):
             with zipfile.ZipFile(target, "w") as archive:
                 archive.writestr("rows", f"{upload.name}\n")
 
-    monkeypatch.setattr(staging, "_download", download)
+    monkeypatch.setattr(staging, "_download_with_retries", download)
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ async def test_a_driver_that_never_started_gets_its_uploads_again(tmp_path, monk
     worker_settings = settings(tmp_path / "work", master.port)
     logs = tmp_path / "work/driver-1/1"
     with monkeypatch.context() as patch:
-        patch.setattr(driver, "prepare", block)
+        patch.setattr(driver, "prepare_driver", block)
         async with working(worker_settings, "leave"):
             await master.registered()
             master.launch(command("/bin/sh", "-c", PRINT_UPLOADS, uploads=UPLOADS))

@@ -30,7 +30,7 @@ async def test_the_directory_survives_a_worker_restart_but_not_a_kill_for_memory
         (file,) = await until(lambda: list(disk.glob("*/d/f")))
     async with working(given) as worker:
         await master.registered(2)
-        await worker._pool.sweep()
+        await worker._pool.remove_unused_files()
         assert file.exists()
         launcher.cgroup("oom").write_text("limit")
         assert (await master.report("FAILED")).over_limit
@@ -68,16 +68,16 @@ def test_the_first_usable_disk_is_chosen_and_swept(tmp_path, disk, monkeypatch, 
     (disk / "tmp").mkdir()
     (disk / "file").touch()
     layout = Layout(tmp_path, tmp_path)
-    layout.attempt(ref()).mkdir(parents=True)
+    layout.attempt_control_dir(ref()).mkdir(parents=True)
     given = settings(tmp_path, tmp_dir=tmp_dir and str(disk / tmp_dir), local_dir=",".join(str(disk / name) for name in scratch.split(",")))
-    paths = [temporary.make(layout.attempt(ref()), given, None) for _ in range(20)]
+    paths = [temporary.create_tmp_dir(layout.attempt_control_dir(ref()), given, None) for _ in range(20)]
     assert {path.parent for path in paths} == {disk / expected} and paths[-1].stat().st_mode & 0o777 == 0o700
-    temporary.sweep(layout, (), "")
+    temporary.remove_unused_tmp_dirs(layout, (), "")
     assert not any(path.exists() for path in paths)
 
 
 @pytest.mark.parametrize(("given", "last"), [("/shared", "/shared/job-1"), ("/own", "/own")])
 def test_only_the_jobs_own_java_option_takes_precedence(given, last):
     place = launch.LaunchContext("host", tmp_dir="/shared/job-1", shared_tmp_dir="/shared")
-    assert launch.with_tmp_dir([launch.TMP_OPTION + given], place, {})[-1] == launch.TMP_OPTION + last
-    assert launch.with_tmp_dir([], place, {"JAVA_TOOL_OPTIONS": launch.TMP_OPTION + given}) == []
+    assert launch.add_tmp_dir_option([launch.TMP_OPTION + given], place, {})[-1] == launch.TMP_OPTION + last
+    assert launch.add_tmp_dir_option([], place, {"JAVA_TOOL_OPTIONS": launch.TMP_OPTION + given}) == []

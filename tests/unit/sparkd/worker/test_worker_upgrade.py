@@ -22,16 +22,16 @@ from sparkd.processes.runs import Run, ShimSpec
 async def left_running(work: Path, script: str) -> int:
     """Start a driver as an earlier release would, with WORK_DIR/.sparkd as a directory, and return its pid."""
     layout = Layout(work, work / ".sparkd")
-    layout.make()
+    layout.create_directories()
     save_state(layout, State("worker-of-old", Epoch("c1", 1), 0))
     report = ProcessReport(ref(), "RUNNING", 1, 64, started_ms=1)
-    write_launch_files(layout.attempt(ref()), ActiveProcess(report, shell(script)), {"name": "test"})
-    journal = Journal(layout.journal)
-    await journal.entry(report)
+    write_launch_files(layout.attempt_control_dir(ref()), ActiveProcess(report, shell(script)), {"name": "test"})
+    journal = Journal(layout.journal_file)
+    await journal.append_report(report)
     await journal.close()
-    run = Run(layout.attempt(ref()) / "1-1")
-    order = ShimSpec(("/bin/sh", "-c", script), {"PATH": "/usr/bin:/bin"}, layout.process(ref().owner, 1), 1000, 1, 1.0)
-    assert await run.start(order) is None and await run.find() is None and run.started is not None
+    run = Run(layout.attempt_control_dir(ref()) / "1-1")
+    order = ShimSpec(("/bin/sh", "-c", script), {"PATH": "/usr/bin:/bin"}, layout.process_work_dir(ref().owner, 1), 1000, 1, 1.0)
+    assert await run.start(order) is None and await run.read_exit_or_attach() is None and run.started is not None
     run.close()
     return run.started.pid
 

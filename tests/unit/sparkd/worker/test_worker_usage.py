@@ -44,8 +44,8 @@ def tree(program: str) -> Iterator[Callable[[], Reading]]:
 
         def measure() -> Reading:
             assert shell.stdin and shell.stdout and shell.stdout.readline()
-            trees.measure([shell.pid])  # Forks are scanned from their second measurement on.
-            reading = trees.measure([shell.pid])[shell.pid]
+            trees.measure_trees([shell.pid])  # Forks are scanned from their second measurement on.
+            reading = trees.measure_trees([shell.pid])[shell.pid]
             shell.stdin.write(b"\n")
             return reading
 
@@ -99,7 +99,7 @@ else:
 
 
 def usage_of(worker: Worker) -> Usage:
-    return next((report.usage for report in worker.running() if report.usage), Usage())
+    return next((report.usage for report in worker.running_processes() if report.usage), Usage())
 
 
 async def test_usage_is_reported_and_survives_a_worker_restart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -152,8 +152,8 @@ async def test_cpu_time_adds_up_over_runs_that_were_never_sampled(tmp_path: Path
 @pytest.mark.parametrize(("kind", "expected"), [("executor", True), ("driver", None)])
 def test_an_executor_that_exits_before_a_sample_reports_its_unshared_state(tmp_path: Path, kind: str, expected: bool | None) -> None:
     (tmp_path / sampling.UNSHARED_STATE).touch()
-    run = Mock(order=lambda: Mock(working_directory=None, directory=tmp_path, results=None))
+    run = Mock(read_shim_spec=lambda: Mock(working_directory=None, directory=tmp_path, results=None))
     process = ActiveProcess(ProcessReport(ProcessRef(kind, "owner", 0), "RUNNING", 1, 1024), run=run)
     sampler = sampling.Sampler({}, tmp_path / "usage.json")
-    sampler.exited(process, cpu_s=1.0)
-    assert sampler.usage[process.ref].ended().unshared_state is expected
+    sampler.record_exit(process, cpu_s=1.0)
+    assert sampler.usage[process.ref].without_live_measurements().unshared_state is expected

@@ -31,22 +31,22 @@ _MIGRATION_KEYS = ("spark.decommission.enabled", "spark.storage.decommission.ena
 _DEFAULT_RESULT_SIZE_MB = 1024
 
 
-def limit_local_master(master: str, cores: str) -> str:
+def limit_local_master_cores(master: str, cores: str) -> str:
     """Return a master URL with `cores` in place of all of the host's cores."""
     return master.replace("local[*", f"local[{cores}")
 
 
 def adapt_defaults(java_conf: Any) -> None:
     """Turn off a SparkConf's default timeout if it could lose blocks, and adapt a default result size to the driver's heap."""
-    if _is_default(java_conf, _CACHED_TIMEOUT) and not _keeps_cached_blocks(java_conf):
+    if _has_default_value(java_conf, _CACHED_TIMEOUT) and not _keeps_cached_blocks(java_conf):
         java_conf.set(_CACHED_TIMEOUT, NO_TIMEOUT)
     heap = re.fullmatch(r"([0-9]+)([mg])b?", java_conf.get("spark.driver.memory", "").strip().lower())
-    if heap and _is_default(java_conf, _RESULT_SIZE):
+    if heap and _has_default_value(java_conf, _RESULT_SIZE):
         heap_mb = int(heap[1]) * (1024 if heap[2] == "g" else 1)
         java_conf.set(_RESULT_SIZE, f"{max(_DEFAULT_RESULT_SIZE_MB, heap_mb // 2)}m")
 
 
-def _is_default(java_conf: Any, key: str) -> bool:
+def _has_default_value(java_conf: Any, key: str) -> bool:
     return f"{key}={java_conf.get(key, '')}" in java_conf.get(_RECORD, "").split(",")
 
 
@@ -56,7 +56,7 @@ def _keeps_cached_blocks(java_conf: Any) -> bool:
     return migrates and keeps_an_executor and not java_conf.contains("spark.executor.decommission.forceKillTimeout")
 
 
-def _add_write_checks(java_conf: Any, jvm: Any) -> None:
+def _add_write_check_extension(java_conf: Any, jvm: Any) -> None:
     """Append WRITE_CHECKS to a SparkConf's session extensions, if the class is on the JVM's class path."""
     if jvm.java.lang.ClassLoader.getSystemResource(WRITE_CHECKS.replace(".", "/") + ".class") is None:
         return
@@ -65,7 +65,7 @@ def _add_write_checks(java_conf: Any, jvm: Any) -> None:
         java_conf.set(_EXTENSIONS, ",".join([*extensions, WRITE_CHECKS]))
 
 
-def _extend(context_class: Any) -> None:
+def _patch_spark_context(context_class: Any) -> None:
     """Wrap two members of PySpark's SparkContext."""
     stock_parallelism = context_class.defaultParallelism.fget
     stock_initialize = context_class._initialize_context
@@ -78,17 +78,17 @@ def _extend(context_class: Any) -> None:
             return int(partitions)
         return stock_parallelism(context)
 
-    def initialize(context: Any, java_conf: Any) -> Any:
+    def initialize_spark_context(context: Any, java_conf: Any) -> Any:
         if LOCAL_CORES_VARIABLE in os.environ:
-            context.master = limit_local_master(context.master, os.environ[LOCAL_CORES_VARIABLE])
+            context.master = limit_local_master_cores(context.master, os.environ[LOCAL_CORES_VARIABLE])
             java_conf.setMaster(context.master)
         adapt_defaults(java_conf)
         if sys.modules["pyspark"].__version__.startswith("3."):  # Later versions find the extension in the jar's META-INF/services.
-            _add_write_checks(java_conf, context._jvm)
+            _add_write_check_extension(java_conf, context._jvm)
         return stock_initialize(context, java_conf)
 
     context_class.defaultParallelism = property(default_parallelism, doc=stock_parallelism.__doc__)
-    context_class._initialize_context = initialize
+    context_class._initialize_context = initialize_spark_context
 
 
 class _ImportObserver:
@@ -104,7 +104,7 @@ class _ImportObserver:
         context_class = getattr(sys.modules.get("pyspark"), "__dict__", {}).get("SparkContext")
         if isinstance(context_class, type) and hasattr(context_class, "_initialize_context"):
             self._is_done = True
-            _extend(context_class)
+            _patch_spark_context(context_class)
 
 
 def install() -> None:

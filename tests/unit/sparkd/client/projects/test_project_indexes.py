@@ -150,7 +150,7 @@ def cache_as_0_5_0(laptop, monkeypatch):
         return cache.directory / hashlib.sha256(repr((str(cache.platform), key)).encode()).hexdigest()
 
     with monkeypatch.context() as patch:
-        patch.setattr(Cache, "entry", entry)
+        patch.setattr(Cache, "entry_path", entry)
         laptop.send()
 
 
@@ -201,7 +201,7 @@ def test_an_untrusted_index_works_with_trusted_host_or_with_its_ca(laptop, monke
 )
 def test_each_form_of_a_requirement_keeps_its_hashes(tmp_path, text, name, location):
     tree(tmp_path, {"a.txt": "-r my file.txt", "my file.txt": f"{text} \\\r\n\t--hash=sha256:a --hash sha256:b # c".encode("utf-16")})
-    line = requirements_file.read(tmp_path / "a.txt").lines[-1]
+    line = requirements_file.read_with_includes(tmp_path / "a.txt").lines[-1]
     assert (line.name, line.location, line.hashes) == (name, location, ("sha256:a", "sha256:b"))
 
 
@@ -223,4 +223,4 @@ def test_short_options_need_no_space_before_their_value(laptop, include):
 
 def test_flattening_ends_at_a_cycle_and_leaves_a_missing_file_for_uv_to_report(tmp_path):
     tree(tmp_path, {"a.txt": "-rb.txt\n-rmissing.txt", "b.txt": "-ra.txt\nrates"})
-    assert requirements_file.flatten(tmp_path / "a.txt") == ["rates", "-r missing.txt"]
+    assert requirements_file.inline_included_files(tmp_path / "a.txt") == ["rates", "-r missing.txt"]

@@ -17,9 +17,9 @@ from wheels import wheel
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
 from sparkd import cli
 from sparkd.client import ClientError
-from sparkd.client.projects.files import project_files
+from sparkd.client.projects.files import select_working_dir_files
 from sparkd.commands.common import UsageError
-from sparkd.shared.secret_keys import redact_settings, redaction_pattern
+from sparkd.shared.secret_keys import build_redaction_pattern, redact_settings
 
 both_options = pytest.mark.parametrize("options", [(), (*REQUIREMENTS, "requirements.txt")], ids=["project", "requirements"])
 
@@ -259,7 +259,7 @@ def test_a_pipenv_lock_gives_its_versions_from_its_index(online):
 def on_controller(laptop):
     """Return the version of rates that spark_python_packages installs."""
     target = python_lock.Target(MINOR, "x86_64", 2)
-    archive = python_lock.archive(python_lock.resolve(["rates"], [target]), target, laptop.top / "controller")
+    archive = python_lock.build_package_archive(python_lock.resolve_lock(["rates"], [target]), target, laptop.top / "controller")
     run("tar", "-xf", archive["path"], cwd=laptop.top)
     return run(sys.executable, "-c", MAIN["main.py"], cwd=laptop.top / f"lib/python{MINOR}/site-packages")
 
@@ -310,7 +310,7 @@ def test_a_project_has_the_files_that_git_selects_unless_sparkdignore_differs(la
     laptop.write({"notes/.sparkdignore": "private.txt".encode("utf-16")})
     laptop.output()
     assert {name for name in names if (laptop.job / name).exists()} == {"logs.py", "data/a.csv", "lib/old.py"}
-    assert names & project_files(laptop.root, (notices := []).append).keys() == {".tool", "a/big.bin"}
+    assert names & select_working_dir_files(laptop.root, (notices := []).append).keys() == {".tool", "a/big.bin"}
     assert "data/, lib/, logs.py" in notices[0]
 
 
@@ -357,7 +357,7 @@ def test_an_env_file_is_named_and_its_values_are_secrets(laptop):
     assert laptop.output(*PROJECT, "--env-file", ".env", "--env", "B=flag", "-m", "main") == "orders #test flag"
     properties = laptop.described["properties"]
     assert properties["spark.executorEnv.T"] == "orders #test" and "/laptop" not in str(laptop.described)
-    assert "orders" not in str(redact_settings(properties)) and re.search(redaction_pattern(properties), "spark.executorEnv.T")
+    assert "orders" not in str(redact_settings(properties)) and re.search(build_redaction_pattern(properties), "spark.executorEnv.T")
     laptop.write({".env": "A=1\nT='pa${A}word'\nB=$A/${A}/${absent:-2}/pa$word"})
     assert laptop.output(*PROJECT, "--env-file", ".env", "-m", "main") == "pa${A}word 1/1/2/pa$word"
     laptop.write({".env": "A=1\n\nB='secret"})
