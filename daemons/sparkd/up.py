@@ -5,7 +5,8 @@
         cluster.kill(cluster.leader())      # The master is killed, fenced and restarted, as under systemd.
         cluster.wait_alive()
 
-All of the cluster's processes, including drivers, stop with it, even if this process is killed (see localcluster.process.guard).
+All of the cluster's processes, including drivers, stop with it, even if this process is killed (see
+localcluster.process.start_cleanup_guard).
 """
 
 from __future__ import annotations

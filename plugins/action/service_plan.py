@@ -31,7 +31,7 @@ class ActionModule(DocumentedAction):
     """Plan the operation. Run this action once per play, after service_probe has registered __service_state on every host.
 
     The result contains the ordered `steps`, and the step numbers of each host (`steps_by_host`).
-    `interrupts_process` is true if a step stops a running service. `former` lists the hosts that the inventory no longer assigns to the service.
+    `interrupts` is true if a step stops a running service. `former` lists the hosts that the inventory no longer assigns to the service.
     `members` and `zookeeper` are the endpoints that the module service_turn queries before it stops a service.
     `disturbed` is true if this plan or an earlier plan had steps. Earlier probe results are then out of date.
     """

@@ -45,7 +45,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 if self._task.check_mode and wanted:
                     would = "would stop accepting work" if state == "wait" else "would be drained for maintenance"
                     self._print_message(
-                        f"{host} {'is already out for maintenance' if before['drained'] else would}; it runs {describe_remaining_work(before)}"
+                        f"{host} {'is already out for maintenance' if before['drained'] else would}; "
+                        f"it runs {describe_remaining_work(before)}"
                     )
                 found = before if self._task.check_mode else self._run_drain_module(state, task_vars)
                 changed = before["drained"] != wanted or (not wanted and before["state"] == "DECOMMISSIONED")

@@ -26,7 +26,10 @@ def service_groups(hosts: Sequence[str], hostvars: Mapping[str, Any], groups: Ma
 
 
 def service_switch(hosts: Sequence[str], hostvars: Mapping[str, Any], daemons: str) -> dict[str, Any]:
-    """Return whether the cluster is switching between sparkd and Apache's daemons. See probes.daemon_switch for the result's keys."""
+    """Return whether the cluster is switching between sparkd and Apache's daemons.
+
+    See probes.detect_daemon_switch for the result's keys.
+    """
     return dict(probes.detect_daemon_switch(_probed_units_by_host(hosts, hostvars, "__service_state"), daemons))
 
 
@@ -50,7 +53,10 @@ def service_moved_masters(masters: Iterable[str], hostvars: Mapping[str, Any], i
 
 
 def service_removed_masters(record: str, endpoints: Iterable[str], requested: Iterable[str]) -> dict[str, Any]:
-    """Return the recorded masters that are not in the inventory; see removed_masters.compare. `record` is store.json in Base64."""
+    """Return the recorded masters that are not in the inventory; see removed_masters.find_removed_masters.
+
+    `record` is store.json in Base64.
+    """
     return dict(removed_masters.find_removed_masters(base64.b64decode(record), endpoints, requested))
 
 

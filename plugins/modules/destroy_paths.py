@@ -206,7 +206,10 @@ def remove_installed_paths(
 
 
 def find_kept_mounts(paths: list[str]) -> list[Path]:
-    """Return the mount points below the paths that `remove_installed_paths` does not empty, because they are not among the paths themselves."""
+    """Return the mount points below the paths that `remove_installed_paths` does not empty.
+
+    These mount points are not among the paths themselves.
+    """
     targets = {resolve_parent_symlinks(path) for path in expand_path_patterns(paths) if not is_protected_from_removal(path)}
     return sorted(mount_point for mount_point in mounts.mount_points() - targets if targets.intersection(mount_point.parents))
 

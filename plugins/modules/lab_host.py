@@ -142,8 +142,9 @@ def podman_run_arguments(module: AnsibleModule, podman: Podman) -> list[str]:
     p = module.params
     machine = json.loads(podman("info", "--format", "json"))["host"]
     version = str(machine["cgroupVersion"])
+    has_runc = shutil.which("runc", path="/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin") is not None
     args = [
-        *container_runtime_args(version, shutil.which("runc", path="/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin") is not None),
+        *container_runtime_args(version, has_runc),
         "--name", p["name"], "--hostname", p["name"], "--label", f"{LABEL_LAB}={p['lab']}",
         "--systemd=always", "--restart", "always",
         # NET_ADMIN and NET_RAW allow firewall rules and ping. SYS_ADMIN lets systemd sandbox units as on a real host.

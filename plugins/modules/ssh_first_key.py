@@ -272,8 +272,8 @@ def _host_key_changed_error(target: Target, known: dict[str, paramiko.PKey], sho
     expected = ", ".join(f"{key_fingerprint(key)} ({kind})" for kind, key in known.items())
     return (
         f"The host key of {target} has changed: {path} has {expected}, the host now has {shown}. Nothing was sent to it. "
-        f"If the host was reinstalled, remove the old key with `ssh-keygen -f {shlex.quote(path)} -R {shlex.quote(target.known_hosts_name)}`. "
-        "Otherwise the connection may be intercepted."
+        f"If the host was reinstalled, remove the old key with `ssh-keygen -f {shlex.quote(path)} -R "
+        f"{shlex.quote(target.known_hosts_name)}`. Otherwise the connection may be intercepted."
     )
 
 

@@ -115,7 +115,10 @@ def tls_handshake_problem(answers: dict[str, tuple[bool, str]]) -> str:
 
 
 def ensemble_access_problem(answers: dict[str, tuple[bool, str]], sessions: bool) -> str:
-    """Return why the masters cannot use the ensemble, or an empty string if they can. ``answers`` has the result of `probe_cons_command` by server."""
+    """Return why the masters cannot use the ensemble, or an empty string if they can.
+
+    ``answers`` has the result of `probe_cons_command` by server.
+    """
     if not any(reached for reached, _ in answers.values()):
         reasons = "; ".join(why for _, why in answers.values())
         return (

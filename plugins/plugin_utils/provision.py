@@ -142,7 +142,8 @@ class Provisioner:
             repair = make_commands_runnable(f"ansible {self._inventory_hostname} -b -m raw -a \"dnf -y upgrade 'openssh*'\"")
             raise SshdError(
                 f"The installation of {listing} has upgraded OpenSSL, and sshd -t now fails: "
-                f"{_redacted_output_tail(output.partition(platforms.SSHD_FAILED)[2])}. New ssh logins may fail, but Ansible's connection stays open "
+                f"{_redacted_output_tail(output.partition(platforms.SSHD_FAILED)[2])}. New ssh logins may fail, "
+                "but Ansible's connection stays open "
                 f"for 5 minutes. Repair sshd now, for example with this command, and -K if sudo needs a password: {repair}"
             )
         if platforms.is_openssh_excluded(output):
@@ -170,7 +171,8 @@ class Provisioner:
             code, output = self.run_shell_command(command_for_wait(platforms.LOCK_WAIT_S))
         if code and platforms.find_package_lock_holder(output):
             raise ValueError(
-                f"{manager} could not get its lock within {platforms.LOCK_WAIT_S} s, because {platforms.find_package_lock_holder(output)} holds it. "
+                f"{manager} could not get its lock within {platforms.LOCK_WAIT_S} s, "
+                f"because {platforms.find_package_lock_holder(output)} holds it. "
                 "Wait until that process has finished, and run the playbook again."
             )
         return code, output
@@ -356,7 +358,8 @@ class Provisioner:
         if cause:
             raise ValueError(
                 f"{kind}_archive ({source.name}) cannot be used: {cause}. "
-                f"Set it to a tar archive of {kind.capitalize()} {runtimes.format_alternatives(wanted[kind])} for Linux on {self.host_survey['machine']}."
+                f"Set it to a tar archive of {kind.capitalize()} {runtimes.format_alternatives(wanted[kind])} for Linux on "
+                f"{self.host_survey['machine']}."
             )
         self._record_change(f"unpacked {source.name} into {plan.directory}")
         return plan.archive

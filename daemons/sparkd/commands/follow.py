@@ -181,7 +181,10 @@ def follow_driver(
     on_end: Callable[[Client, Mapping[str, Any]], None] | None = None,
     show_progress: bool = True,
 ) -> int:
-    """Follow the driver whose id `start` returns, as `follow` does. The second argument of `start` reports whether a signal has arrived."""
+    """Follow the driver whose id `start` returns, as `submit_and_follow` does.
+
+    The second argument of `start` reports whether a signal has arrived.
+    """
     client = new_client()
     line = StatusLine()
     cancellation = _Cancellation(new_client(), line, grace_s)

@@ -527,7 +527,10 @@ def remaining_executor_demand(cluster: ClusterState, application: Application, p
 
 
 def resize_next_executors(cluster: ClusterState, application: Application) -> bool:
-    """Adapt an application's next computed executors to its queue and to the workers. Call `sync_executor_demands` if the result is true."""
+    """Adapt an application's next computed executors to its queue and to the workers.
+
+    Call `sync_executor_demands` if the result is true.
+    """
     profile = application.description.profile
     if profile.computed is None:
         return False

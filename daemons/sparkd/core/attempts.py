@@ -175,7 +175,10 @@ def give_up_advice(driver: Driver) -> str:
     description = driver.description
     if description.disconnect_timeout_s is None or driver.doubt:
         if driver.should_keep_running and driver.may_retry:
-            return f"{_format_kill_command_hint('--give-up', driver)} That runs the job again; to prevent it, run `sparkd kill {driver.id}` first."
+            return (
+                f"{_format_kill_command_hint('--give-up', driver)} That runs the job again; to prevent it, "
+                f"run `sparkd kill {driver.id}` first."
+            )
         return f"{_format_kill_command_hint('--give-up', driver)} After that command, the job does not run again."
     # The job recovers by itself, so a late `--give-up` would kill its next attempt.
     automatic = f"The leader gives up the attempt {description.disconnect_timeout_s:.10g} s after its worker's last heartbeat."

@@ -59,9 +59,9 @@ MAX_REQUEST_ID = 200
 MAX_PAYLOAD = 256 * 1024
 KILL_REASON = "killed by request"
 NO_SUCH_DRIVER = "Driver {} has already finished or does not exist"
-#: The `killall` and `start_clearing_history` requests are processed in batches. KILLS_PER_STEP is the number of drivers that one batch kills; a driver with
-#: a large record counts as several (see StoreUsage.work). DELETIONS_PER_STEP is the number of completed drivers, and of completed
-#: applications, that one batch deletes.
+#: The `killall` and `clear` requests are processed in batches. KILLS_PER_STEP is the number of drivers that one batch kills; a driver with
+#: a large record counts as several (see StoreUsage.record_rewrite_cost). DELETIONS_PER_STEP is the number of completed drivers, and of
+#: completed applications, that one batch deletes.
 KILLS_PER_STEP, DELETIONS_PER_STEP = 64, 256
 #: Seconds between two checks of whether the processes that a queued driver waits for have ended.
 OBSTACLE_POLL_S = 0.25
@@ -313,7 +313,10 @@ def _kill_active_driver(cluster: ClusterState, driver: Driver, event: KillDriver
 
 
 def kill_all(cluster: ClusterState, event: KillAllDrivers, now: Now) -> None:
-    """Start killing all active drivers. Drivers are killed in batches, and `process_bulk_request_batch` processes the remaining batches later."""
+    """Start killing all active drivers.
+
+    Drivers are killed in batches, and `process_bulk_request_batch` processes the remaining batches later.
+    """
     cluster.bulk.to_kill, cluster.bulk.killed_by = deque(cluster.drivers), truncate_message(event.by)
     cluster.bulk.answers.append(Answer(event.token, True, "Kill request for all drivers submitted"))
     if len(cluster.bulk.answers) == 1:
@@ -321,7 +324,10 @@ def kill_all(cluster: ClusterState, event: KillAllDrivers, now: Now) -> None:
 
 
 def start_clearing_history(cluster: ClusterState, event: ClearCompleted) -> None:
-    """Start deleting completed drivers and applications (REST clear). `process_bulk_request_batch` processes the remaining batches later."""
+    """Start deleting completed drivers and applications (REST clear).
+
+    `process_bulk_request_batch` processes the remaining batches later.
+    """
     cluster.bulk.old_drivers, cluster.bulk.old_applications = deque(cluster.completed_drivers), deque(cluster.completed_applications)
     cluster.bulk.answers.append(Answer(event.token, True, ""))
     if len(cluster.bulk.answers) == 1:
@@ -329,7 +335,7 @@ def start_clearing_history(cluster: ClusterState, event: ClearCompleted) -> None
 
 
 def process_bulk_request_batch(cluster: ClusterState, now: Now) -> None:
-    """Process one batch of the unfinished `killall` and `start_clearing_history` requests."""
+    """Process one batch of the unfinished `killall` and `clear` requests."""
     allowance = KILLS_PER_STEP
     while cluster.bulk.to_kill and allowance > 0:
         driver_id = cluster.bulk.to_kill.popleft()
@@ -705,7 +711,8 @@ def reassign_to_new_worker_id(cluster: ClusterState, worker: Worker, processes: 
             or driver.worker_id == worker.id
         ):
             continue
-        # Skip a driver whose state is uncertain after a snapshot restore. `stale_restore.resolve_uncertain_driver` assigns such a driver to a worker later.
+        # Skip a driver whose state is uncertain after a snapshot restore. `stale_restore.resolve_uncertain_driver` assigns such a driver to
+        # a worker later.
         if driver.doubt:
             continue
         former = cluster.workers.get(driver.worker_id)

@@ -11,7 +11,10 @@ RPC_PREFIX = "rpc-"
 
 
 class RequestIndex:
-    """Request ids of active, completed and recently evicted drivers. `add_request_id` and `remove_request_id` take ids that are `scope_key_to_owner` to the owner."""
+    """Request ids of active, completed and recently evicted drivers.
+
+    `add_request_id` and `remove_request_id` take ids that are scoped to the owner (see `scope_key_to_owner`).
+    """
 
     def __init__(self) -> None:
         self._drivers: dict[str, str] = {}

@@ -185,7 +185,7 @@ def cores_for_custom_resources(computed: ComputedSizes, properties: Mapping[str,
 def fit_executor_size(computed: ComputedSizes, requested: ProcessSize, core_limit: int, amounts: Mapping[str, int]) -> ProcessSize:
     """Return an executor that is within an application's core limit, and whose computed memory suits its other settings.
 
-    `amounts` has the executor's other memory, as memory_limits.amounts_of returns it.
+    `amounts` has the executor's other memory, as memory_limits.parse_non_heap_amounts returns it.
     """
     if requested.cores < 1 or requested.heap_mb < 1:
         return requested

@@ -6,8 +6,8 @@ from enum import Enum, auto
 
 #: Bytes that the store adds to a record's JSON: a header with the kind, the id and a checksum.
 HEADER_BYTES = 160
-#: A record's size is converted to work units for the scheduler's budget (see `StoreUsage.record_rewrite_cost`). Encoding and storing this many bytes takes
-#: about as long as writing one small record.
+#: A record's size is converted to work units for the scheduler's budget (see `StoreUsage.record_rewrite_cost`). Encoding and storing this
+#: many bytes takes about as long as writing one small record.
 BYTES_PER_WORK_UNIT = 8 * 1024
 
 

@@ -236,7 +236,8 @@ class _Api:
             return error_response(f"The cluster's defaults cannot be used: {problem}", 409)
 
     async def receive_upload(self, request: web.Request) -> web.Response:
-        self.require_leader_cluster()  # A standby must store nothing, because it may not have read the revocation of the client's token yet.
+        # A standby must store nothing, because it may not have read the revocation of the client's token yet.
+        self.require_leader_cluster()
         return await self.uploads.receive_file(request)
 
     async def get_upload_limits(self, _: web.Request) -> web.Response:

@@ -40,7 +40,10 @@ def respond_after_commit(daemon: MasterInterface, make: Callable[[web.Request], 
 
 
 def respond_in_steps_after_commit(daemon: MasterInterface, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
-    """Like `respond_after_commit`, but `make` is a generator that builds the response incrementally, so that it does not block the event loop."""
+    """Respond as `respond_after_commit` does, without blocking the event loop.
+
+    `make` is a generator that builds the response incrementally.
+    """
 
     def build_unless_disconnected(request: web.Request) -> Steps[web.Response]:
         if request.transport is None:

@@ -21,7 +21,10 @@ from ..spark_peers.auth_secret import replace_strings_in_java_stream
 def strip_inherited_secrets(
     description: DriverDescription, workers: Iterable[Worker], *cluster_secrets: bytes
 ) -> tuple[DriverDescription, str]:
-    """Apply `strip_worker_supplied_secrets` to a driver that inherits the cluster's defaults. Other drivers get no secrets from a worker."""
+    """Apply `strip_worker_supplied_secrets` to a driver that inherits the cluster's defaults.
+
+    Other drivers get no secrets from a worker.
+    """
     return (
         strip_worker_supplied_secrets(description, workers, *cluster_secrets)
         if description.inherits_cluster_defaults

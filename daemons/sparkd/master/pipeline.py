@@ -6,8 +6,8 @@ Each event is applied in memory immediately, and its writes are queued. One tran
 Effects are performed in event order, after all writes up to their event are stored. They are performed only while the leader holds a valid
 lease, which is its time-limited permission to lead.
 
-The in-memory state can contain changes that are not stored yet, so readers must wait for `wait_until_stored` before they respond. After an error, the
-in-memory state may no longer match the store and is discarded. Errors are handled as follows:
+The in-memory state can contain changes that are not stored yet, so readers must await `wait_until_stored` before they respond. After an
+error, the in-memory state may no longer match the store and is discarded. Errors are handled as follows:
 
 - NotLeader: the pipeline closes, and pending requests get NotAlive. A retry with the same request id on the next leader is deduplicated.
 - Interrupted, or an expired lease: the pipeline pauses until `resume`. After SUSPENDED_WAIT_S, pending requests get NotAlive, and the
@@ -141,8 +141,8 @@ class Pipeline:
         self._figures = figures
         self._queue: deque[_Entry] = deque()
         self._taken = self._done = 0  # total entries queued, and total entries stored and released
-        # The callers that are waiting in `wait_until_stored`, oldest first. Each item is (count, future). The future is completed when `_done`
-        # reaches that count.
+        # The callers that are waiting in `wait_until_stored`, oldest first. Each item is (count, future). The future is completed when
+        # `_done` reaches that count.
         self._readers: deque[tuple[int, asyncio.Future[None]]] = deque()
         self._waiting: dict[int, asyncio.Future[Answer]] = {}
         self._begun: set[int] = set()  # The tokens (keys of `_waiting`) of the requests whose writes may already be in the store.
@@ -164,7 +164,7 @@ class Pipeline:
     # Input
 
     def queue_recovery_outcome(self, recovered: Outcome) -> None:
-        """Queue the writes and commands that resulted from loading the store (Cluster.recover), and start the timer."""
+        """Queue the writes and commands that resulted from loading the store (Cluster.recover_from_records), and start the timer."""
         self._queue_outcome(recovered)
 
     def post_event(self, event: Event) -> None:
@@ -222,8 +222,8 @@ class Pipeline:
     async def wait_until_stored(self) -> bool:
         """Wait until the current in-memory state is stored. Return False as soon as this master is not the leader.
 
-        Use this method for read-only requests. If a wait in `wait_for_earlier_events` fails, the leader may have to reload its state to undo the request.
-        A read-only request has nothing to undo, so a failed wait here never causes a reload.
+        Use this method for read-only requests. If a wait in `wait_for_earlier_events` fails, the leader may have to reload its state to
+        undo the request. A read-only request has nothing to undo, so a failed wait here never causes a reload.
         """
         taken = self._taken
         waiter: asyncio.Future[None] | None = None
@@ -342,12 +342,13 @@ class Pipeline:
         self._tick = self._loop.call_later(max(self._tick_at - current, self._tick_min_s), self._on_tick)
 
     def _on_tick(self) -> None:
-        # Each posted event calls `_arm_tick_timer` to set the timer. Make those calls do nothing, because this method sets the timer at its end.
+        # Each posted event calls `_arm_tick_timer` to set the timer. Make those calls do nothing, because this method sets the timer last.
         self._tick_at = float("-inf")
         if not self._check_serving_and_track_pauses():
             self._tick_min_s = IDLE_TICK_S
         elif (deadline := self.cluster.next_deadline()) is not None and deadline <= seconds_since_boot():
-            # Use the longer delay before the next Tick, in case this Tick changes nothing. After a change, `_queue_outcome` restores TICK_S.
+            # Use the longer delay before the next Tick, in case this Tick changes nothing. After a change, `_queue_outcome` restores
+            # TICK_S.
             self._tick_min_s = IDLE_TICK_S
             self.post_event(Tick())
         self._tick = None

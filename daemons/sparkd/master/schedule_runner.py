@@ -270,7 +270,7 @@ class Schedules:
         return await self._commit_schedule_change(replace(self._get_synchronized_schedule(name, context), paused=True), context)
 
     async def resume(self, name: str, by_operator: bool, rewind: bool) -> Change:
-        """Continue from the current time. rules.resume explains `rewind`."""
+        """Continue from the current time. rules.build_resumed_schedule explains `rewind`."""
         context = self._build_leader_context()
         previous = self._get_synchronized_schedule(name, context)
         blocker = rules.find_schedule_blocker(previous, context)

@@ -22,7 +22,10 @@ DECODE_BATCH = 50
 
 
 class Standby:
-    """Prefetches the store periodically between calls to `start_prefetching` and `stop_prefetching`. `on_records` receives the records after each change."""
+    """Prefetches the store periodically between calls to `start_prefetching` and `stop_prefetching`.
+
+    `on_records` receives the records after each change.
+    """
 
     def __init__(self, engine: Engine, on_records: Callable[[Sequence[StoredRecord]], None] = lambda _: None) -> None:
         self._engine, self._on_records = engine, on_records

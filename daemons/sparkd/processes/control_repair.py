@@ -33,8 +33,9 @@ async def maintain_directories(layout: Layout, lock: Lock, journal: Journal, poo
         await asyncio.sleep(CHECK_INTERVAL_S)
         try:
             await asyncio.to_thread(restore_work_dir, layout)
-            # The first call of `are_control_files_intact` runs in a thread, because the file system may hang. A process that finishes meanwhile deletes
-            # its own files, which causes a false alarm. The second call runs on the event loop, where that race cannot occur.
+            # The first call of `are_control_files_intact` runs in a thread, because the file system may hang. A process that finishes
+            # meanwhile deletes its own files, which causes a false alarm. The second call runs on the event loop, where that race cannot
+            # occur.
             if not await asyncio.to_thread(are_control_files_intact) and not are_control_files_intact():
                 await asyncio.to_thread(layout.create_directories)
                 lock.relock_if_deleted()

@@ -14,7 +14,7 @@ signal for all of the command's processes. If the client closes its side, they a
   {pid, cgroup, main_only}  The command started. `pid` is the launcher's, and `cgroup` is the command's, or null without a limit.
                             `main_only` is the byte that sends SIGTERM to the command without its descendants.
   {code}                    The command exited. A negative code is a signal number. Other processes may remain.
-  {cpu_s, oom, peak_mb}     All processes exited. After an OOM kill, `oom_kill_cause` is "limit" or "host", depending on which memory ran out.
+  {cpu_s, oom, peak_mb}     All processes exited. After an OOM kill, `oom` is "limit" or "host", depending on which memory ran out.
 """
 
 # This module avoids pathlib, because importing it would delay every launch.

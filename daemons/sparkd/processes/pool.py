@@ -175,8 +175,8 @@ class Pool:
             report = ProcessReport(
                 ref, "KILLED", 0, 0, ended_ms=unix_time_ms(), message=f"{why} (the process was never started on this worker)", runs=0
             )
-            # `_finalize_process` writes the report to the journal, and waits as long as the disk is full. Run it in a separate task, so that later
-            # commands from the leader are not blocked.
+            # `_finalize_process` writes the report to the journal, and waits as long as the disk is full. Run it in a separate task, so
+            # that later commands from the leader are not blocked.
             self._start_process_task(
                 ActiveProcess(report, end=why), lambda unknown: self._finalize_process(unknown, report.state, report.message)
             )
@@ -481,7 +481,8 @@ class Pool:
                 if process.run is None:
                     self._attach_latest_run(process)
                 if process.run is not None:
-                    process.run.terminate()  # Send the signal before calling `read_exit_or_attach`, because `read_exit_or_attach` may raise the same error again.
+                    # Send the signal first, because `read_exit_or_attach` may raise the same error again.
+                    process.run.terminate()
                     if await process.run.read_exit_or_attach() is None:
                         await self._terminate_run(process, process.run)
                 return True

@@ -174,8 +174,8 @@ class Run:
     async def read_exit_or_attach(self) -> Exit | None:
         """Return how the process exited, or None if it is still running.
 
-        After None, the caller can use `wait_for_exit` to wait for the exit. If the shim (the parent of the process) is still starting, this method
-        waits until it has started.
+        After None, the caller can call `wait_for_exit`. If the shim (the parent of the process) is still starting, this method waits until
+        it has started.
         """
         until = time.monotonic() + START_S
         while True:

@@ -141,7 +141,10 @@ class Log:
             os.close(previous)  # Close it last, so that the new file cannot reuse the inode number in the anchor.
 
     def _write_log_anchor(self, inode: int) -> None:
-        """Record the offset at which the current file ends (see `read_log_anchor`). Errors are ignored, because rotation frees disk space."""
+        """Record the offset at which the current file ends (see `read_log_anchor`).
+
+        Errors are ignored, because rotation frees disk space.
+        """
         anchored, end = read_log_anchor(self.path)
         for number in range(self.keep + 1):
             try:

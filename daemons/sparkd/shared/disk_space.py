@@ -1,10 +1,10 @@
 """The thresholds for low disk space. No I/O.
 
 A large disk that fills up passes them in this order:
-  early_reserve      A worker deletes shuffle files that Spark can compute again.
-  (see health.py)    Health checks and alerts report the disk, because the remaining files are in use, or are logs and outputs.
-  reserve            A worker deletes the outputs and then the logs of finished jobs.
-  (see settings.py)  A master rejects uploads.
+  shuffle_cleanup_threshold  A worker deletes shuffle files that Spark can compute again.
+  (see health.py)            Health checks and alerts report the disk, because the remaining files are in use, or are logs and outputs.
+  output_cleanup_threshold   A worker deletes the outputs and then the logs of finished jobs.
+  (see settings.py)          A master rejects uploads.
 """
 
 from __future__ import annotations

@@ -130,7 +130,8 @@ def _index_has_same_release(index: str, name: str, release: _Release, query: Que
 
 def _format_conflict_message(name: str, version: str, source: str, other: str) -> str:
     return (
-        f"{name} {version} is on {strip_url_secrets(source)}, but {strip_url_secrets(other)} has a different package of that name, so a public package "
+        f"{name} {version} is on {strip_url_secrets(source)}, but {strip_url_secrets(other)} has a different package of that name, "
+        "so a public package "
         f"could replace a private one. Make the private index the first extra index, and set {STRATEGY_VARIABLE}=first-index. "
         f"If neither package is private, set {STRATEGY_VARIABLE}=unsafe-best-match."
     )

@@ -23,8 +23,8 @@ _KEY_KINDS = (
     "access|account|api|app|application|auth|client|encryption|hmac|licen[cs]e|master|openai|private|secret|shared|signing|sse|storage"
     "|subscription"
 )
-#: Matches a word such as "password" in a setting's name, after `_split_name_into_words` has split the name. The word may be the end of a longer word, as in
-#: PGPASSWORD.
+#: Matches a word such as "password" in a setting's name, after `_split_name_into_words` has split the name. The word may be the end of a
+#: longer word, as in PGPASSWORD.
 _TERM = re.compile(
     r"(?:passwords?|passwd|passphrase|secrets?|token|\bcredentials?|(?<= )pwd|\bpass$|\bpw$|\bpat$|\bsas|\bdigest$|\bauthorization$"
     rf"|\buser info$|\b(?:{_KEY_KINDS}) ?key|apikey|accesskey|secretkey|\bkey base 64)\b"

@@ -67,7 +67,7 @@ class Applications:
 
     def __init__(self, port: GatewayMaster, env: GatewayEnv) -> None:
         self._port, self._env = port, env
-        self._links: dict[str, DriverLink] = {}  # Keyed by DriverLink.key.
+        self._links: dict[str, DriverLink] = {}  # Keyed by DriverLink.user_scoped_address.
         self._of: dict[str, DriverLink] = {}  # Keyed by application id.
         self._by_peer: dict[Peer, DriverLink] = {}
         self._slots = asyncio.Semaphore(DIALS)
@@ -106,7 +106,7 @@ class Applications:
                 self._env.spawn_task(self._detect_version_and_register(peer, message, stream, since))
                 return
             # The driver's Spark version is still ambiguous, so record all candidates. The driver's web UI starts after the registration.
-            # _resolve_version then reads the exact version from that UI.
+            # _detect_spark_version then reads the exact version from that UI.
             line = OR.join(several)
         attempt = asked.command.environment.get(ATTEMPT_VARIABLE, "")
         description = ApplicationDescription(

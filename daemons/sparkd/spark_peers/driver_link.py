@@ -75,7 +75,8 @@ class DriverLink:
     def send(self, message: sm.Message, keep: bool) -> None:
         """Send a message to every host whose connection claims this driver's address.
 
-        The real driver may not have connected yet. If `keep` is true, the message is also buffered, so that `send_buffered_messages` can deliver it later.
+        The real driver may not have connected yet. If `keep` is true, the message is also buffered, so that `send_buffered_messages` can
+        deliver it later.
         """
         open_peers = self.open_connections_per_host()
         for peer in open_peers:

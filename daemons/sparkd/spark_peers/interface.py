@@ -138,7 +138,7 @@ class GatewayEnv:
         return await self._env.connect_to_peer(address, line or self.lines.newest_version, timeout_s, user)
 
     def spawn_task(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Start a background task. Its errors are logged, and `cancel` stops it."""
+        """Start a background task. Its errors are logged, and `cancel_tasks` stops it."""
         return self._tasks.spawn(work)
 
     def cancel_tasks(self) -> None:

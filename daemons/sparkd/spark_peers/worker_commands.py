@@ -38,7 +38,10 @@ def encode_driver_attempt_id(ref: ProcessRef) -> str:
 
 
 def parse_driver_attempt_id(driver_id: str) -> ProcessRef:
-    """Parse the driver id that a JVM worker reports into sparkd's driver id and run number. This is the inverse of wire_id."""
+    """Parse the driver id that a JVM worker reports into sparkd's driver id and run number.
+
+    This is the inverse of encode_driver_attempt_id.
+    """
     owner, dot, number = driver_id.rpartition(".")
     if dot and number.isascii() and number.isdigit() and 1 < int(number) < 10**9:
         return ProcessRef("driver", owner, int(number))

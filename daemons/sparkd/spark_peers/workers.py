@@ -236,13 +236,13 @@ class ApacheWorkers:
         if known is None:
             session.reported = True
             # A worker stops contacting the other masters once its registration is confirmed. The confirmation is therefore sent later, by
-            # _accept, after the registration is stored.
+            # _accept_worker, after the registration is stored.
             self._port.post_event(ev.WorkerRegistered(info))
         else:
             self._env.spawn_task(self._confirm_known_worker(session))
 
     def _build_worker_info(self, peer: Peer, message: sm.RegisterWorker, known: Worker | None) -> WorkerInfo:
-        """Build a WorkerInfo from a registration, using the worker's most likely Spark version (GatewayEnv.likely)."""
+        """Build a WorkerInfo from a registration, using the worker's most likely Spark version (GatewayEnv.guess_spark_version)."""
         name = self._env.guess_spark_version(peer, self._installed)
         line = self._env.lines.find_version_by_name(name) if name else None
         if line is not None:

@@ -1,4 +1,7 @@
-"""Replaces files that have several writers. coordination.files.replace serves files with one writer, and also flushes them to disk."""
+"""Replaces files that have several writers.
+
+coordination.files.replace_atomically serves files with one writer, and also flushes them to disk.
+"""
 
 from __future__ import annotations
 

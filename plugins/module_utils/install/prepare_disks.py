@@ -65,7 +65,10 @@ def write_protect_mount_point(path: Path, point: Path) -> None:
 
 
 def prepare_directories(entries: Collection[Mapping[str, Any]], missing: Mapping[str, str]) -> list[str]:
-    """Prepare all directories, and return a warning for each unusable directory. `missing` is the result of `directories_on_missing_disks`."""
+    """Prepare all directories, and return a warning for each unusable directory.
+
+    `missing` is the result of `directories_on_missing_disks`.
+    """
     warnings = []
     for entry in entries:
         try:

@@ -113,8 +113,8 @@ def compute_sizes(
     result.report += _describe_worker_offers(result.offers)
     if too_small:
         result.warnings.append(
-            f"The system and the services leave less than {minimum_mb} MiB for jobs on {format_name_list(too_small)}. Jobs can use that minimum "
-            "anyway, and may exhaust the memory. Add memory, move a service to another host, or lower its heap."
+            f"The system and the services leave less than {minimum_mb} MiB for jobs on {format_name_list(too_small)}. "
+            "Jobs can use that minimum anyway, and may exhaust the memory. Add memory, move a service to another host, or lower its heap."
         )
     if kept_record is not None:
         capacities = _parse_capacity_record(kept_record)

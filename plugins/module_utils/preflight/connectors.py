@@ -170,8 +170,8 @@ def _check_conditional_writes(values: Mapping[str, Any], versions: Sequence[str]
     if not unsafe or not connectors.uses_conditional_writes(values):
         return
     problem = (
-        f"Spark {format_name_list(unsafe)} has no conditional writes, so two drivers could commit the same Delta Lake version or stream batch "
-        "on S3. Jobs fail when they commit either there."
+        f"Spark {format_name_list(unsafe)} has no conditional writes, "
+        "so two drivers could commit the same Delta Lake version or stream batch on S3. Jobs fail when they commit either there."
     )
     fix = f"use Spark 4.1.4 or 3.5.10 instead. {connectors.CONDITIONAL_WRITES_OPT_OUT}"
     is_error = versions[0] in unsafe and connectors.has_delta(values)

@@ -208,7 +208,10 @@ def _check_host_specific_addresses(inventory: Inventory) -> Iterator[Problem]:
 
 
 def build_sizes_request(inventory: Inventory, host: str) -> SizesRequest:
-    """Return a host's input for ``check_sizes_against_hardware``: the memory and core settings in spark_defaults, and its worker's configured resources."""
+    """Return a host's input for ``check_sizes_against_hardware``.
+
+    The input has the memory and core settings in spark_defaults, and the worker's configured resources.
+    """
     properties = flatten_properties(owned.variable_as_mapping(inventory, host, "spark_defaults")) if host in inventory.spark_hosts() else {}
     sizes = {name: str(value) for name, value in properties.items() if re.fullmatch(r"spark\.\w+\.(?:memory|cores|cpus)", name)}
     return {

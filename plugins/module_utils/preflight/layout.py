@@ -66,7 +66,8 @@ def describe_nat_addresses(hosts: Sequence[Host], selected: Mapping[str, str]) -
         "the deployed cluster keeps using it": [f"{host.name} ({host.ssh_ip})" for host in translated if host.name not in selected],
     }
     return [
-        f"ansible_host is not an address of these hosts, and {outcome}: {format_name_list(names)}. To select another address, set cluster_ip."
+        f"ansible_host is not an address of these hosts, and {outcome}: {format_name_list(names)}. To select another address, "
+        "set cluster_ip."
         for outcome, names in outcomes.items()
         if names
     ]

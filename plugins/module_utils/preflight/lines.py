@@ -68,7 +68,8 @@ def _check_known_checksums(inventory: Inventory) -> Iterator[Problem]:
                 tuple(from_index),
                 "spark_version",
                 format_value("spark_version", version),
-                f"No checksum is known for this version. Checksums are known for {format_name_list(_main_versions_with_checksums(inventory))}.",
+                "No checksum is known for this version. "
+                f"Checksums are known for {format_name_list(_main_versions_with_checksums(inventory))}.",
                 f"set spark_checksum: sha256:...; scripts/spark-checksum {version} prints the checksum.",
             )
 

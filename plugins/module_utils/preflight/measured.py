@@ -255,7 +255,8 @@ def _check_sparkd_platform(host: str, need: Requirements, facts: HostFacts) -> I
             (host,),
             "sparkd_python",
             path,
-            f"The interpreter is {'missing' if version in ('', 'missing') else f'Python {version}'}; sparkd supports {format_name_list(PYTHONS)}.",
+            f"The interpreter is {'missing' if version in ('', 'missing') else f'Python {version}'}; "
+            f"sparkd supports {format_name_list(PYTHONS)}.",
             f"remove sparkd_python, so that the roles find or install a supported Python{or_apache}.",
         )
     if facts["machine"] not in MACHINES:

@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared 
 
 @dataclass(frozen=True)
 class Node:
-    """A cluster host. network_ports.request returns ``kinds``, ``ports`` and ``client_ports``."""
+    """A cluster host. network_ports.required_ports returns ``kinds``, ``ports`` and ``client_ports``."""
 
     name: str
     ip: str

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NetworkRequest
@@ -17,7 +17,7 @@ SOURCES = {
     "masters": ("spark_masters",),
     "workers": ("spark_workers",),
     "applications": ("spark_masters", "spark_workers", "spark_clients", "spark_connect"),
-    "spark": catalogue.SPARK_GROUPS,
+    "spark": service_definitions.SPARK_GROUPS,
 }
 #: Linux's default range for a listener that requests port 0.
 RANDOM = "32768-60999"
@@ -25,7 +25,7 @@ RANDOM = "32768-60999"
 CLIENT_PORTS = ("spark_rest_port", "spark_master_webui_port", "spark_connect_port")
 #: Browsers also need these ports, unless a secure cluster's masters proxy them.
 PROXIED_PORTS = ("spark_worker_webui_port", "spark_history_port")
-_SERVICE_SOURCES = {port.variable: port.sources for service in catalogue.SERVICES.values() for port in service.ports}
+_SERVICE_SOURCES = {port.variable: port.sources for service in service_definitions.SERVICES.values() for port in service.ports}
 
 
 def required_ports(inventory: Inventory, host: str) -> NetworkRequest:
@@ -33,7 +33,7 @@ def required_ports(inventory: Inventory, host: str) -> NetworkRequest:
     get = inventory.values[host].get
     groups = {
         group
-        for group in catalogue.GROUPS
+        for group in service_definitions.GROUPS
         if host in (inventory.zookeeper_hosts() if group == "zookeeper" else inventory.hosts_in_group(group))
     }
     needs = _required_ports_without_ssh(groups, get)
@@ -42,11 +42,11 @@ def required_ports(inventory: Inventory, host: str) -> NetworkRequest:
     return needs
 
 
-def required_ports_for_status(groups: Collection[str], get: catalogue.Get) -> dict[str, Any]:
+def required_ports_for_status(groups: Collection[str], get: service_definitions.Get) -> dict[str, Any]:
     """Return the same as `required_ports` for the status, and the ports that a failover needs. The services do not need ssh."""
     groups = [group for group in groups if group != "zookeeper" or not get("zookeeper_external")]
     needs = _required_ports_without_ssh(groups, get)
-    failover_ports = [str(number) for number, port, _ in catalogue.host_listening_ports(groups, get) if port.failover]
+    failover_ports = [str(number) for number, port, _ in service_definitions.host_listening_ports(groups, get) if port.failover]
     if "masters" in needs["kinds"] and get("spark_daemons") == "sparkd":
         failover_ports.append(str(get("spark_rest_port")))  # sparkd's masters and workers download the jobs' files from this port.
     if "workers" in needs["kinds"]:
@@ -56,10 +56,10 @@ def required_ports_for_status(groups: Collection[str], get: catalogue.Get) -> di
     return {**needs, "failover_ports": failover_ports}
 
 
-def _required_ports_without_ssh(groups: Collection[str], get: catalogue.Get) -> NetworkRequest:
+def _required_ports_without_ssh(groups: Collection[str], get: service_definitions.Get) -> NetworkRequest:
     kinds = [kind for kind, members in SOURCES.items() if set(groups).intersection(members)]
     is_secure = as_bool(get("cluster_secure"))
-    listeners = [(number, port.variable) for number, port, _ in catalogue.host_listening_ports(groups, get)]
+    listeners = [(number, port.variable) for number, port, _ in service_definitions.host_listening_ports(groups, get)]
     sources = _SERVICE_SOURCES | ({} if is_secure else {"spark_history_port": ""})
     ports = {str(number): sources[variable] for number, variable in listeners if sources[variable]}
     if "workers" in kinds:
@@ -72,18 +72,18 @@ def _required_ports_without_ssh(groups: Collection[str], get: catalogue.Get) -> 
     return {"kinds": kinds, "ports": ports, "client_ports": client_ports}
 
 
-def _apache_worker_ports(get: catalogue.Get) -> list[str]:
+def _apache_worker_ports(get: service_definitions.Get) -> list[str]:
     return [str(as_int(get("spark_worker_port")) or RANDOM)] if get("spark_daemons") == "apache" else []
 
 
-def _driver_ui_ports(get: catalogue.Get) -> list[str]:
+def _driver_ui_ports(get: service_definitions.Get) -> list[str]:
     """Return the HTTPS range of a secure cluster's drivers. It follows the HTTP range, which needs no clients."""
     start = as_int(get("spark_app_ui_port"))
     size = as_int(get("spark_port_range")) or 1
     return [_format_port_range(start + size, size)] if start and as_bool(get("cluster_secure")) else []
 
 
-def _application_ports(get: catalogue.Get) -> list[str]:
+def _application_ports(get: service_definitions.Get) -> list[str]:
     """Return the ranges of the drivers and of the block managers, in that order."""
     if as_bool(get("cluster_secure")):
         size = as_int(get("spark_port_range")) or 1

@@ -91,7 +91,8 @@ def describe_blocked_connections(nodes: Nodes, blocked: Mapping[Link, str], fire
     lines = ["These TCP connections are blocked:"]
     for (source, destination, error), ports in list(pairs.items())[:SHOWN_PAIRS]:
         lines.append(
-            f"  {format_host_with_ip(source)} -> {format_host_with_ip(destination)}: {', '.join(sorted(ports, key=representative_port))} ({error})"
+            f"  {format_host_with_ip(source)} -> {format_host_with_ip(destination)}: "
+            f"{', '.join(sorted(ports, key=representative_port))} ({error})"
         )
     if len(pairs) > SHOWN_PAIRS:
         lines.append(f"  and {len(pairs) - SHOWN_PAIRS} more pairs of hosts")

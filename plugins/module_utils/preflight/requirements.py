@@ -62,7 +62,10 @@ def settings_digests_by_host(planned: ClusterPlan) -> dict[str, str]:
 
 
 def host_requirements(planned: ClusterPlan, host: str) -> Requirements:
-    """Return one host's requirements from the result of ``build_cluster_requirements``. The result is empty for a host outside the cluster."""
+    """Return one host's requirements from the result of ``build_cluster_requirements``.
+
+    The result is empty for a host outside the cluster.
+    """
     if host not in planned["hosts"]:
         return cast(Requirements, {})
     profile = planned["profiles"][planned["hosts"][host]]

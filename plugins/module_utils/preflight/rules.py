@@ -1,7 +1,7 @@
 """Preflight rules for the whole inventory: groups, masters, the ensemble, ports and versions. No I/O.
 
-Each rule is a function that takes the inventory and returns the problems that it finds. `check` runs all rules, so that the user
-sees every problem in one report.
+Each rule is a function that takes the inventory and returns the problems that it finds. `run_inventory_checks` runs all rules, so that the
+user sees every problem in one report.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ ZOO_CFG_TLS = re.compile(
 
 def check_insecure_settings(inventory: Inventory) -> list[Problem]:
     """Return the problems with the settings of hosts that have cluster_secure or zookeeper_tls."""
-    hosts: dict[tuple[owned.Entry, bool], dict[str, None]] = {}  # by entry, and by whether _strict lacks the entry
+    hosts: dict[tuple[owned.Entry, bool], dict[str, None]] = {}  # by entry, and by whether _always_checked_settings lacks the entry
     services: dict[owned.Entry, dict[str, None]] = {}
     for host in filter(inventory.spark_hosts().__contains__, hosts_with_setting_enabled(inventory)):
         strict = _always_checked_settings(inventory, host)

@@ -76,7 +76,8 @@ def migration_blocked_error(found: Work, kind: str) -> str:
         *(["-e accept_driver_loss=true abandons the drivers"] if found.drivers else []),
     ]
     return (
-        f"The {kind} daemons were not stopped: the leader lists {found.describe_work()}. Switching the daemon implementation would lose them. "
+        f"The {kind} daemons were not stopped: the leader lists {found.describe_work()}. "
+        "Switching the daemon implementation would lose them. "
         f"Wait until they finish, or let playbooks/migrate.yml wait (-e migrate_drain=true); {', '.join(ways)}"
     )
 

@@ -200,7 +200,7 @@ def parse_quorum_ports(config: str, name: str) -> list[int]:
 
 
 def plan_unit_action(unit: Unit, stale: str, wish: Wish) -> Plan:
-    """Return the plan that brings the unit to the desired state. ``stale`` is the result of stale_reason, if files are watched."""
+    """Return the plan that brings the unit to the desired state. ``stale`` is the result of describe_stale_config, if files are watched."""
     enable = None
     if wish.enabled is not None and unit.is_loaded and unit.unit_file_state in ("enabled", "enabled-runtime", "disabled", ""):
         enabled_now = unit.unit_file_state == "enabled"

@@ -169,8 +169,8 @@ def _reject_abandoned_data(members: Mapping[str, Mapping[str, Any]]) -> None:
         if seen.get("occupied_log_dir"):
             raise RuleError(
                 f"zookeeper_data_log_dir of {host} has changed, but {seen['occupied_log_dir']} already contains transaction logs. "
-                f"The server's current logs are in {format_name_list(seen['former_log_dirs'])}. Move {seen['occupied_log_dir']}/version-2/log.* "
-                "away, or choose another directory."
+                f"The server's current logs are in {format_name_list(seen['former_log_dirs'])}. "
+                f"Move {seen['occupied_log_dir']}/version-2/log.* away, or choose another directory."
             )
 
 
@@ -179,7 +179,8 @@ def _reject_non_member_servers(old: Sequence[str], members: Mapping[str, Mapping
     strangers = sorted({line for host in old for line in members[host].get("strangers") or []})
     if strangers:
         raise RuleError(
-            f"{format_name_list(strangers)} is no longer in the group zookeeper but still runs as an ensemble member, so it could help elect a "
+            f"{format_name_list(strangers)} is no longer in the group zookeeper but still runs as an ensemble member, "
+            "so it could help elect a "
             "second leader. Stop ZooKeeper on that host (systemctl disable --now zookeeper), or add the host to the group again."
         )
     aliens = [host for host in old if _has_other_ensemble_data(host, old, members)]
@@ -279,7 +280,10 @@ class _Ensemble:
             return f"none of the {self.member_count} members is the leader{cause}"
         if self.non_serving_hosts:
             needed = "" if self.has_quorum else f"; {_majority_size(self.member_count)} are needed"
-            return f"{self.sole_leader} leads, but {len(self.non_serving_hosts)} of {self.member_count} members are not serving: {self._describe_non_serving_hosts()}{needed}"
+            return (
+                f"{self.sole_leader} leads, but {len(self.non_serving_hosts)} of {self.member_count} members are not serving: "
+                f"{self._describe_non_serving_hosts()}{needed}"
+            )
         if self.synced_follower_count < len(self.follower_hosts):
             return f"{self.sole_leader} leads, but only {self.synced_follower_count} of {len(self.follower_hosts)} followers are in sync"
         return ""

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import build_managed_ensemble
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ZOOKEEPER, ClusterView, Host
 
 
-def faults_explaining_service_outage(host: Host, service: catalogue.Service, *other_faults: str) -> set[str]:
+def faults_explaining_service_outage(host: Host, service: service_definitions.Service, *other_faults: str) -> set[str]:
     """Return the faults that keep a service from working, including `other_faults`. No fault explains a stopped unit."""
     if not host.is_unit_running(service.main_unit):
         return set()
@@ -19,7 +19,7 @@ def faults_explaining_absent_server(view: ClusterView) -> set[str]:
     """Return the faults that keep any ZooKeeper server out of the ensemble."""
     faults = {causes.ZOOKEEPER_BLOCKED}
     for host in view.hosts_in_group(ZOOKEEPER):
-        faults |= {causes.wrong_own_name_fault(host.name), causes.restart_loop_fault(host.name, catalogue.ZOOKEEPER.main_unit)}
+        faults |= {causes.wrong_own_name_fault(host.name), causes.restart_loop_fault(host.name, service_definitions.ZOOKEEPER.main_unit)}
     return faults
 
 

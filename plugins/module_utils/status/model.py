@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Findings as Findings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Problem as Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 
-MASTER = catalogue.MASTER.group
-WORKER = catalogue.WORKER.group
-ZOOKEEPER = catalogue.ZOOKEEPER.group
+MASTER = service_definitions.MASTER.group
+WORKER = service_definitions.WORKER.group
+ZOOKEEPER = service_definitions.ZOOKEEPER.group
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import describe_address_change
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import (
     HostFacts,
@@ -20,10 +20,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_ip_address
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER, ClusterView, Host
 
-SPARK = frozenset(catalogue.SPARK_GROUPS)
+SPARK = frozenset(service_definitions.SPARK_GROUPS)
 #: For each port: its name in messages, and the groups whose hosts connect to it.
 PORTS = {
-    **{service.name: (f"the {service.title}", SPARK) for service in catalogue.SPARK_SERVICES},
+    **{service.name: (f"the {service.title}", SPARK) for service in service_definitions.SPARK_SERVICES},
     "shuffle": ("the shuffle service", frozenset({WORKER})),
     "zookeeper_client": ("ZooKeeper's client port", frozenset({MASTER})),
     "zookeeper_peer": ("ZooKeeper's peer port", frozenset({ZOOKEEPER})),

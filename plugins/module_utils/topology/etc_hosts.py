@@ -71,7 +71,10 @@ def render_hosts_file(text: str, entries: Sequence[Entry], own_names: Iterable[s
 
 
 def names_on_own_line(text: str, peer: Mapping[str, Any], system_names: Iterable[str]) -> list[str]:
-    """Return the names that `render_hosts_file` puts on the line of the host ``peer`` in that host's own /etc/hosts, whose content is ``text``."""
+    """Return the names that `render_hosts_file` puts on the line of the host ``peer`` in that host's own /etc/hosts.
+
+    ``text`` is the content of that file.
+    """
     _, block = split_managed_block(render_hosts_file(text, *entries_from_peers([peer], peer["host"], system_names)))
     return [name for line in block for name in _host_names_on_line(line)]
 

@@ -229,7 +229,8 @@ class Verification:
                 self._report_conditional_write_error(url, cause)
                 continue
             (self.found.problems if step == "list" or locations[url] else self.found.warnings).append(
-                f"Spark cannot {step} {url}: {self._masked_output_tail(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, and check "
+                f"Spark cannot {step} {url}: {self._masked_output_tail(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, "
+                "and check "
                 "spark_s3_endpoint, spark_s3_region, and the permissions of spark_s3_access_key or of the instance role. If a private CA "
                 "issued the server's certificate, add that CA to Java's trust store on all hosts."
             )
@@ -237,7 +238,8 @@ class Verification:
 
     def _report_conditional_write_error(self, url: str, cause: str) -> None:
         message = (
-            f"Spark cannot {CONDITIONAL_STEP} {url}: {self._masked_output_tail(cause)}. Delta Lake and the checkpoints of streams need conditional "
+            f"Spark cannot {CONDITIONAL_STEP} {url}: {self._masked_output_tail(cause)}. "
+            "Delta Lake and the checkpoints of streams need conditional "
             "writes, so that only one driver commits a version. Upgrade the S3 server to a release that supports If-None-Match. "
             f"{CONDITIONAL_WRITES_OPT_OUT}"
         )

@@ -240,9 +240,8 @@ class Work:
             }
         )
         if watch.unfinished_drivers():
-            raise Failure(
-                f"not ended after {self._options.timeout_s:g} s: { {driver: watch.states[driver] for driver in watch.unfinished_drivers()} }"
-            )
+            states = {driver: watch.states[driver] for driver in watch.unfinished_drivers()}
+            raise Failure(f"not ended after {self._options.timeout_s:g} s: {states}")
 
     def _read_last_driver_states(self) -> dict[str, str]:
         """Return the last recorded state of each driver."""

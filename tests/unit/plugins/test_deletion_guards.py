@@ -134,7 +134,7 @@ class TestUnpacking:
         with tarfile.open(path, "w:gz") as tar:
             tar.addfile(tarfile.TarInfo("top/new"))
         sha256 = hashlib.sha256(path.read_bytes()).hexdigest()
-        umask = os.umask(0o022)  # unpack.place changes the umask of the process.
+        umask = os.umask(0o022)  # unpack.install_archive changes the umask of the process.
         yield {"dest": str(tmp_path / "spark-1"), "sha256": sha256, "candidates": [str(path)], "strip_components": 1}
         os.umask(umask)
 

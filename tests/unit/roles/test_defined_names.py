@@ -19,7 +19,7 @@ expressions = project.script("generate")
 #: Ansible's magic variables. Names that start with ansible_ are also exempt from the check.
 MAGIC = {"item", "omit", "hostvars", "groups", "group_names", "role_path", "playbook_dir"}
 MAGIC |= {"inventory_hostname", "inventory_hostname_short", "inventory_dir"}
-#: HostAction.render passes this variable to templates.
+#: HostAction.render_template passes this variable to templates.
 MAGIC |= {"computed"}
 FUNCTIONS = {"lookup", "query", "q", "now", "range", "dict", "namespace"}
 SET = {"ansible.builtin.set_fact", "set_fact"}

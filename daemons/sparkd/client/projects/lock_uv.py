@@ -77,7 +77,8 @@ def _check_lock_is_current(project: Project, tools: Tools, lock: Table, python_o
         if "No interpreter found" in error.output:
             tools.notice(
                 f"warning: {project.source_name} is checked only against the direct requirements, because this machine has no Python "
-                f"{lock.get_string('requires-python')}. For a complete check, run `uv python install {tools.platform.python_minor_version}`."
+                f"{lock.get_string('requires-python')}. For a complete check, "
+                f"run `uv python install {tools.platform.python_minor_version}`."
             )
             return False
         if "needs to be updated" not in error.output and "No solution found" not in error.output:

@@ -157,8 +157,8 @@ class Bridge:
         """Start connecting in the background."""
         self.client.kazoo.add_listener(self._forward_state_change)
         self.client.start()
-        # The `is_connection_thread_dead` property reads the flag `connection_stopped`, which stays set until kazoo's new thread runs. Clear the flag now, so
-        # that a client that has just started is not reported as dead.
+        # The `is_connection_thread_dead` property reads the flag `connection_stopped`, which stays set until kazoo's new thread runs. Clear
+        # the flag now, so that a client that has just started is not reported as dead.
         self.client.connection.connection_stopped.clear()
         self._started = True
 

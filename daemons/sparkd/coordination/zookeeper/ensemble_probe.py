@@ -66,10 +66,10 @@ def query_latest_zxids(hosts: str, secret: str, tls: ssl.SSLContext | None = Non
 
 
 def detect_data_loss(seen: int, responses: Sequence[int | str]) -> tuple[bool, str]:
-    """Return (lost, reason), where `detect_data_loss` is True if the ensemble has lost data.
+    """Return (lost, reason), where `lost` is True if the ensemble has lost data.
 
     `seen` is the highest transaction id (zxid) that this client has seen. Data was lost if every responding server reports a lower zxid.
-    If no majority responded, `detect_data_loss` is False and `reason` lists the servers that failed.
+    If no majority responded, `lost` is False and `reason` lists the servers that failed.
     """
     answers = [one for one in responses if isinstance(one, int)]
     if not answers or max(answers) >= seen:

@@ -25,7 +25,7 @@ class ClaimState:
     latch: Stat | None  # The Stat of this master's election znode, or None if that znode was deleted.
     ours: bool  # Whether the store's base znode already has the ACL that this master would set.
     mark: bytes | None  # The encoded cluster id record.
-    last: bytes  # The data of the znode that identifies the last transaction (StoreLocation.commit).
+    last: bytes  # The data of the znode that identifies the last transaction (StoreLocation.commit_znode_path).
     commit: Stat
 
 

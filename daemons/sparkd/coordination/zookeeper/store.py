@@ -73,7 +73,10 @@ async def list_record_names(bridge: Bridge, place: layout.StoreLocation) -> Name
 async def read_raw_records(
     bridge: Bridge, place: layout.StoreLocation, names: Mapping[str, Sequence[str]], ahead: int = READ_AHEAD
 ) -> AsyncGenerator[tuple[str, str, bytes]]:
-    """Yield the kind, name and bytes of the records in `names`, in no particular order. `ahead` is passed to Bridge.read_batches."""
+    """Yield the kind, name and bytes of the records in `names`, in no particular order.
+
+    `ahead` is passed to Bridge.read_znodes_in_batches.
+    """
     wanted = [(kind, name) for kind, below in names.items() for name in below]
     parents = {kind: place.record_kind_path(kind) for kind in names}
     async with contextlib.aclosing(bridge.read_znodes_in_batches([f"{parents[kind]}/{name}" for kind, name in wanted], ahead)) as batches:

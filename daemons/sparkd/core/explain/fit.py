@@ -99,7 +99,10 @@ def describe_shrunk_executor(cluster: ClusterState, job: Job) -> str:
         if allowed.can_fit_size(computed_executors.scheduled_executor_size(job.computed))
         else f"the maximum of queue {job.queue}"
     )
-    return f"To fit {limit}, new executors have {computed_executors.scheduled_executor_size(shrunk)} instead of {computed_executors.scheduled_executor_size(job.computed)}."
+    return (
+        f"To fit {limit}, new executors have {computed_executors.scheduled_executor_size(shrunk)} instead of "
+        f"{computed_executors.scheduled_executor_size(job.computed)}."
+    )
 
 
 def submission_size_note(cluster: ClusterState, driver: Driver, defaults: Mapping[str, str]) -> str:
@@ -120,7 +123,10 @@ def _explain_cores_for_resources(job: Job, driver: Driver, defaults: Mapping[str
         return ""
     if executor.cores <= usual_cores:
         return ""
-    return f"Each executor has {executor.cores} cores instead of {usual_cores}, for the tasks that use its {format_resource_amounts(executor.needs)}."
+    return (
+        f"Each executor has {executor.cores} cores instead of {usual_cores}, "
+        f"for the tasks that use its {format_resource_amounts(executor.needs)}."
+    )
 
 
 def _explain_executor_memory_cost(cluster: ClusterState, job: Job, defaults: Mapping[str, str]) -> str:

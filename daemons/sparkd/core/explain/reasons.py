@@ -215,7 +215,7 @@ def _driver_to_json(driver: Driver) -> dict[str, object]:
 
 
 def explain_entity_state(cluster: ClusterState, entity_id: str, now: Now, ahead: int | None = None) -> tuple[str, ...]:
-    """Return sentences that explain an entity's state, or nothing for an unknown id. ahead: see Cluster.explain."""
+    """Return sentences that explain an entity's state, or nothing for an unknown id. See Cluster.explain_entity_state for `ahead`."""
     driver = cluster.find_driver(entity_id)
     if driver is not None:
         return (

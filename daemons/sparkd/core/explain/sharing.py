@@ -174,8 +174,8 @@ def explain_queue_limits(cluster: ClusterState, owner: str, request: Request) ->
                 else "only one Spark driver per minute starts on idle capacity"
             )
             return [
-                f"Running drivers that have no executors or want more hold {share:.0%} of the available capacity: {_format_id_list(ids)}. Until they"
-                f" get executors or finish, {then} ({DEADLOCK_PREVENTION_KEY})."
+                f"Running drivers that have no executors or want more hold {share:.0%} of the available capacity: {_format_id_list(ids)}. "
+                f"Until they get executors or finish, {then} ({DEADLOCK_PREVENTION_KEY})."
             ]
     usage = cluster.ledger.queue_usage(request.queue)
     maximum = f"the maximum of queue {request.queue}, {usage.maximum}"

@@ -1,8 +1,7 @@
 """The scheduling policy: which process starts where, which capacity is reserved, and which executors are preempted. No I/O.
 
-`Cluster._run_scheduler` serves restarting drivers (restarts.py) after every event. It then runs the pass (queue_scheduling.py) and the review
-(reserving.py).
-docs/reference/scheduler.md has the rules.
+`Cluster._run_scheduler` serves restarting drivers (restarts.py) after every event. It then runs the pass (queue_scheduling.py) and the
+review (reserving.py). docs/reference/scheduler.md has the rules.
 
 Example: one worker has 8 cores, and the queues `prod` and `adhoc` are each guaranteed half. An application in `adhoc` runs four executors
 of 2 cores. A PySpark driver of 1 core arrives in `prod`, and its executors have 2 cores.

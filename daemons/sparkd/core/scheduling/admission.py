@@ -14,7 +14,8 @@ from .queues import ZERO, Size, capacity_for_percent, dominant_resource_share
 
 #: The percentage of the cluster that the drivers of a preemptible queue may hold if the queue's guarantee is smaller.
 DRIVERS_PERCENT = 20
-#: Limits on `starved_driver_capacity_share`. Above the first, Spark drivers start only one at a time on idle capacity. Above the second, none starts.
+#: Limits on `starved_driver_capacity_share`. Above the first, Spark drivers start only one at a time on idle capacity. Above the second,
+#: none starts.
 LACKING_LIMIT, LACKING_MAXIMUM = 0.25, 0.5
 
 

@@ -351,7 +351,10 @@ class ShapeQueue(Generic[K]):
                 heapq.heappush(frontier, (heap[child], child))
 
     def block_request_group(self, shape: Shape) -> None:
-        """Skip all entries with these resource requirements until `unblock_fitting_groups` unblocks them, because no worker has capacity for them."""
+        """Skip all entries with these resource requirements, because no worker has capacity for them.
+
+        `unblock_fitting_groups` unblocks them later.
+        """
         line = self._lines.get(shape)
         if line is not None:
             line.blocked = True

@@ -74,8 +74,8 @@ def is_known_host(host: str, names: Collection[str]) -> bool:
 def unknown_host_error(host: str) -> str:
     """Return the error message for a POST that was sent to an unknown host name."""
     return (
-        f"The request was sent to {truncate_with_ellipsis(host, 100)}, which is not a known name of this host. Use the host's own name or address, "
-        "or add the name to spark.sparkd.ui.allowedHosts."
+        f"The request was sent to {truncate_with_ellipsis(host, 100)}, which is not a known name of this host. "
+        "Use the host's own name or address, or add the name to spark.sparkd.ui.allowedHosts."
     )
 
 

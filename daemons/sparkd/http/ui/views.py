@@ -276,8 +276,8 @@ def find_application_row(cluster: Cluster, app_id: str) -> ApplicationRow | None
 def explain_job_state(cluster: Cluster, entity_id: str, ahead: int | None = None) -> tuple[str, ...]:
     """Return the sentences that explain the state of a driver or application, for its detail page.
 
-    The headline and the state history from Cluster.explain are omitted, because the page already shows them. The result is empty for a
-    completed driver or application. `ahead` is the number of drivers that are queued before this driver.
+    The headline and the state history from Cluster.explain_entity_state are omitted, because the page already shows them. The result is
+    empty for a completed driver or application. `ahead` is the number of drivers that are queued before this driver.
     """
     entity = cluster.find_driver(entity_id) or cluster.find_application(entity_id)
     if entity is None or entity.state.is_final:

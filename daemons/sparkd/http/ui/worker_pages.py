@@ -136,7 +136,8 @@ async def _read_log_in_thread(
     except (KeyError, ValueError, FileNotFoundError):
         raise NoLog(
             HTTPStatus.NOT_FOUND,
-            f"{ui_format.truncate_with_ellipsis(name.owner, 100)} has no {name.stream} on this worker. It never ran here, or its logs were removed.",
+            f"{ui_format.truncate_with_ellipsis(name.owner, 100)} has no {name.stream} on this worker. It never ran here, "
+            "or its logs were removed.",
         ) from None
     except OSError as error:
         raise NoLog(HTTPStatus.INTERNAL_SERVER_ERROR, f"{name.stream} cannot be read: {error.strerror or 'input/output error'}.") from None

@@ -159,7 +159,10 @@ def delete_matching_files(launcher: str, directory: Path, pattern: str) -> None:
 
 
 def delete_as_owner(launcher: str, directory: Path, entry: str, *conditions: str) -> bool:
-    """Run `delete_as_account` on an entry of a job's directory. Return False if no account can do so. This blocks, so call it in a thread."""
+    """Run `delete_as_account` on an entry of a job's directory.
+
+    Return False if no account can do so. This blocks, so call it in a thread.
+    """
     with contextlib.suppress(KeyError):
         if launcher and (uid := find_uid_with_access(directory, WRITE)) is not None:
             path, account = str(directory / entry), pwd.getpwuid(uid).pw_name

@@ -25,7 +25,10 @@ log = logging.getLogger(__name__)
 
 
 class Measurement(NamedTuple):
-    """The size of a terminated process's directory, and of the logs in it. It is valid as long as `_latest_change_time_ns` returns `version`."""
+    """The size of a terminated process's directory, and of the logs in it.
+
+    It is valid as long as `_latest_change_time_ns` returns `version`.
+    """
 
     version: int
     total: Space

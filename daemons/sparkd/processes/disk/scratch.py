@@ -5,7 +5,7 @@ directory. Executors receive them in SPARK_EXECUTOR_DIRS. They outlive individua
 serve their files, and are removed when the application has finished and its last executor has exited.
 
 CONTROL/run/APP/local.json lists the directories across worker restarts, and CONTROL/run/APP/over marks a finished application.
-A driver has its own set. With separate users, each application has a file for the shuffle service (see `share`).
+A driver has its own set. With separate users, each application has a file for the shuffle service (see `grant_directory_access`).
 Source: org.apache.spark.deploy.worker.Worker (appDirectories, maybeCleanupApplication).
 """
 

@@ -25,7 +25,10 @@ _RECORDS = frozenset((DONE, temporary.RECORD, scratch.RECORD, scratch.SECRET))
 
 
 def clean_up_terminated_process(layout: Layout, ref: ProcessRef, launcher: str) -> None:
-    """Delete a terminated process's leftovers. A failure is logged, and `sweep` retries it. This blocks, so call it in a thread."""
+    """Delete a terminated process's leftovers.
+
+    A failure is logged, and `clean_up_terminated_processes` retries it. This blocks, so call it in a thread.
+    """
     logs = layout.process_work_dir(ref.owner, ref.number)
     attempt = layout.attempt_control_dir(ref)
     if not trees.is_directory(logs):

@@ -45,8 +45,9 @@ _OF_CLASS: Final = frozenset((TC_OBJECT, TC_ARRAY, TC_ENUM, TC_CLASS))
 _DESCRIPTORS: Final = frozenset((TC_CLASSDESC, TC_PROXYCLASSDESC))
 _BLOCKS: Final = frozenset((TC_BLOCKDATA, TC_BLOCKDATALONG))
 
-#: A generator that reads one nesting level. Instead of recursing, it yields the generator of a nested level, which `_Reader.read_root_object` runs to
-#: its end. A level must not keep its nested level in a variable, because Python would free such a chain of generators recursively.
+#: A generator that reads one nesting level. Instead of recursing, it yields the generator of a nested level, which
+#: `_Reader.read_root_object` runs to its end. A level must not keep its nested level in a variable, because Python would free such a chain
+#: of generators recursively.
 _Level: TypeAlias = Iterator["_Level"]
 
 

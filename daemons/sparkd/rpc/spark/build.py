@@ -31,7 +31,7 @@ class Info(Protocol):
 
 
 _DEFAULTS: dict[str, Node] = {"Z": False, "F": 0.0, "D": 0.0, "L": None, "[": None}
-_READABLE = 10_000  # Maximum size of the can_read cache. Peers choose the class names, so the cache must be bounded.
+_READABLE = 10_000  # Maximum size of the is_class_compatible cache. Peers choose the class names, so the cache must be bounded.
 _INT = struct.Struct(">i")
 
 
@@ -41,7 +41,7 @@ class Builder:
     def __init__(self, line: _Line) -> None:
         """Create a builder for a Spark version, which must provide `name`, `scala` and `info()`."""
         self.line = line
-        #: A cache of object graphs that kinds.graft has verified as safe to forward to this Spark version, keyed by id().
+        #: The object graphs that kinds.validate_graph_for_forwarding has accepted for this Spark version, keyed by id().
         self.grafted: dict[int, JavaObject] = {}
         self._scala_212 = line.scala == "2.12"
         self._descs: dict[tuple[str, tuple[str, ...] | None], ClassDesc] = {}

@@ -97,7 +97,7 @@ class GcmCipher:
         buffer, plain = self._buffer, []
         buffer += data
         while (self._left or self._read_record_header()) and len(buffer) >= (size := min(self._left, SEGMENT_BYTES)):
-            assert self._record is not None  # noqa: S101 Narrows the type; _start_record has set the key.
+            assert self._record is not None  # noqa: S101 Narrows the type; _read_record_header has set the key.
             try:
                 plain.append(
                     self._record.decrypt(_segment_nonce(self._prefix, self._segment, size == self._left), bytes(buffer[:size]), None)

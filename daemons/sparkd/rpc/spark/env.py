@@ -99,7 +99,10 @@ class SparkEnvCounters:
 
 
 class SparkEnv:
-    """A Spark RpcEnv without a listening socket. The caller passes accepted connections to `serve_connection`, and `connect_to_peer` opens outgoing ones."""
+    """A Spark RpcEnv without a listening socket.
+
+    The caller passes accepted connections to `serve_connection`, and `connect_to_peer` opens outgoing ones.
+    """
 
     def __init__(
         self,

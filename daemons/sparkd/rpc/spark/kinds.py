@@ -479,5 +479,6 @@ def _read_application_graph(reading: DecodeState, node: Node) -> JavaObject:
     return reading.require_instance_of(node, _APPLICATION.java)
 
 
-#: The converter for LaunchExecutor.app_desc. It leaves the application description as a Java object graph, which codec.description decodes.
+#: The converter for LaunchExecutor.app_desc. It leaves the application description as a Java object graph, which
+#: codec.decode_app_description_graph decodes.
 APPLICATION_GRAPH = Kind(_read_application_graph, lambda builder, value: validate_graph_for_forwarding(builder, value, _APPLICATION.java))

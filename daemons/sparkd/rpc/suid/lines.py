@@ -7,9 +7,11 @@ its minor version, a separate table is computed from its jars.
 Most serialVersionUIDs are hashes of a class's members, so they often stay the same across versions. In the table below, "|" separates
 groups of versions. The listed messages identify the sender's group, but not the version within that group:
 
-    RegisterApplication, RequestExecutors    3.4 3.5 | 4.0 | 4.1 4.2 | 4.3      (codec._by_options separates 4.1 from 4.2)
+    RegisterApplication, RequestExecutors    3.4 3.5 | 4.0 | 4.1 4.2 | 4.3
     RegisterWorker, Heartbeat                3.4 3.5 | 4.0 | 4.1 4.2 4.3
     everything else                          3.4 3.5 | 4.0 4.1 4.2 4.3
+
+In the first row, codec._filter_versions_by_jvm_options separates 4.1 from 4.2.
 
 Spark 3.4 and 3.5 differ only in the class SparkException, which drivers never send. To distinguish these two versions,
 spark_peers/detect_version.py sends a probe that contains this class.
@@ -178,4 +180,4 @@ def _find_spark_releases(home: Path) -> tuple[installed.Release, ...]:
     try:
         return installed.find_spark_releases(home)
     except OSError:
-        return ()  # table_of reports the error later, if this installation is ever needed.
+        return ()  # load_class_table reports the error later, if this installation is ever needed.

@@ -145,7 +145,10 @@ def step_failure_reason(step: Mapping[str, Any], result: Mapping[str, Any]) -> s
     if result.get("unreachable"):
         return f"{step.get('host') or 'the host'} cannot be reached: {_shorten_message(result.get('msg'))}"
     if step["do"] in ("wait", "look") and not result.get("failed") and not result.get("reached"):
-        return f"the wait for {_describe_wait_condition(step)} timed out after {step.get('timeout_s', 30):g} s: {_shorten_message(result.get('missing'))}"
+        return (
+            f"the wait for {_describe_wait_condition(step)} timed out after {step.get('timeout_s', 30):g} s: "
+            f"{_shorten_message(result.get('missing'))}"
+        )
     if step["do"] == "run" and result.get("rc"):
         return f"the command exited with {result['rc']}, see {step['name']}.log in the report directory"
     if result.get("failed") or result.get("rc"):

@@ -50,7 +50,10 @@ def accounts_query(wanted: Accounts) -> str:
 
 
 def find_unlisted_members(output: str, wanted: Accounts, master_user: str) -> Unlisted:
-    """Return the members that spark_submit_users does not list, given the output of `accounts_query`. A former master also has `master_user`."""
+    """Return the members that spark_submit_users does not list, given the output of `accounts_query`.
+
+    A former master also has `master_user`.
+    """
     entries = [line.strip().split(":") for line in output.splitlines()]
     recorded = {entry[1] for entry in entries if len(entry) == 2 and entry[0] == "listed"}
     gid, names = next((entry[2:] for entry in entries if len(entry) == 4 and entry[0] == wanted.submit_group), ("", ""))

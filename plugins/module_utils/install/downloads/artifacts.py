@@ -171,7 +171,8 @@ class _Redirect(urllib.request.HTTPRedirectHandler):
         following = super().redirect_request(request, *arguments)
         if following is not None and (request.type, following.type) == ("https", "http"):
             warn(
-                f"{strip_url_secrets(request.full_url)} redirects to {strip_url_secrets(following.full_url)}, which has no TLS. Use another mirror."
+                f"{strip_url_secrets(request.full_url)} redirects to {strip_url_secrets(following.full_url)}, which has no TLS. "
+                "Use another mirror."
             )
         return following
 
@@ -469,8 +470,8 @@ def write_cache_record(path: Path, sha256: str, facts: dict[str, str]) -> None:
 def read_valid_cache_record(path: Path) -> tuple[str, dict[str, str]] | None:
     """Return (sha256, facts) of a complete cached file, or None if the file is missing or damaged.
 
-    An archive can be half a gigabyte, so the digest is normally taken from the JSON record that `write_cache_record` wrote. The digest is recomputed
-    only if the file's size or modification time differs from that record. The hosts always verify the digest while they unpack.
+    An archive can be half a gigabyte, so the digest is normally taken from the JSON record that `write_cache_record` wrote. The digest is
+    recomputed only if the file's size or modification time differs from that record. The hosts always verify the digest while they unpack.
     """
     try:
         record = json.loads(path.with_name(f"{path.name}.json").read_text(encoding="utf-8"))

@@ -36,7 +36,7 @@ ZOOKEEPER_JARS = (
     r"snappy-java-\d",
 )
 _ZOOKEEPER_JAR = re.compile(r"(?:.*/)?jars/((?:" + "|".join(ZOOKEEPER_JARS) + r")[^/]*\.jar)")
-# Increment this when the output of repack or zookeeper_tar changes, so that cached archives are rebuilt.
+# Increment this when the output of repack or write_zookeeper_tar changes, so that cached archives are rebuilt.
 LAYOUT = 2
 _ROOT_FILES = {"LICENSE", "NOTICE", "README.md", "RELEASE"}
 

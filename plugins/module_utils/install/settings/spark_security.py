@@ -60,8 +60,8 @@ def port_problems(variables: Variables, cores: int = 0) -> list[str]:
         return f"{name} ({ranges[name][0]}-{ranges[name][-1]})"
 
     problems = [
-        f"The range of {format_port_range(name)} must lie between 1024 and {FIRST_EPHEMERAL_PORT - 1}, because Linux uses higher ports for outgoing "
-        f"connections. Change {name}, or lower spark_port_range."
+        f"The range of {format_port_range(name)} must lie between 1024 and {FIRST_EPHEMERAL_PORT - 1}, "
+        f"because Linux uses higher ports for outgoing connections. Change {name}, or lower spark_port_range."
         for name, ports in ranges.items()
         if ports.start < 1024 or ports.stop > FIRST_EPHEMERAL_PORT
     ]

@@ -21,6 +21,7 @@ def validate_java_home(variables: Mapping[str, Any], exit_code: int, output: str
         return
     problem = f"its bin/java cannot be run ({output.strip()[-300:]})" if exit_code else f"it contains Java {major}"
     raise ValueError(
-        f"java_home is {variables['java_home']}: {problem}, but Spark {variables['spark_version']} requires Java {format_alternatives(supported)}. "
+        f"java_home is {variables['java_home']}: {problem}, "
+        f"but Spark {variables['spark_version']} requires Java {format_alternatives(supported)}. "
         "Set java_home to such a JRE, or leave java_home empty to install one."
     )

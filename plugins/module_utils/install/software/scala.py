@@ -58,7 +58,8 @@ class Scala:
             )
         if not self.variables["scala_checksum"]:
             raise ValueError(
-                f"scala_source is archive and scala_checksum is empty. Set scala_checksum to sha256:<digest> of scala-{self.archive_version}.tgz, "
+                "scala_source is archive and scala_checksum is empty. "
+                f"Set scala_checksum to sha256:<digest> of scala-{self.archive_version}.tgz, "
                 "or set scala_source to spark, which needs no download."
             )
         if not self.variables["scala_urls"]:

@@ -28,7 +28,10 @@ def can_bind(name: str) -> bool:
 
 
 def start_test_listeners(address: str, ports: Sequence[int], lifetime_s: float, control: str = CONTROL) -> None:
-    """Start a background process that listens on the free ports until `stop_test_listeners` is called or its lifetime ends. Raises OSError."""
+    """Start a background process that listens on the free ports until `stop_test_listeners` is called or its lifetime ends.
+
+    Raises OSError.
+    """
     stop_test_listeners(control)
     Path(control).unlink(missing_ok=True)
     with contextlib.ExitStack() as stack:

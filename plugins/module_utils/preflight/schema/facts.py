@@ -80,7 +80,7 @@ class ForeignFacts(TypedDict, total=False):
 
 
 class PathLocation(TypedDict):
-    """A path's target and file system, from mounts.location."""
+    """A path's target and file system, from mounts.find_path_file_system."""
 
     real: str
     mount: str

@@ -42,7 +42,7 @@ class VerdictResult(TypedDict):
     """The result of preflight_verdict: the decisions that later roles apply."""
 
     account_ids: dict[str, int]  # The ids for missing accounts, by variable.
-    runtime_versions: str  # The result of runtime_versions.adjustments, as JSON.
+    runtime_versions: str  # The result of runtime_versions.version_overrides_by_host, as JSON.
     layout: dict[str, str]  # The value of cluster_layout.
     switch: bool  # The run must stop the cluster to change its security settings.
     stops_zookeeper: bool  # The switch also stops the ensemble.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import replace_keys_with_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import format_log_command
@@ -27,7 +27,7 @@ _PROCEDURES = (
 
 def check_restart_loops(view: ClusterView, findings: Findings) -> None:
     """Record the services that fail at every start, with their errors."""
-    for service in catalogue.SERVICES.values():
+    for service in service_definitions.SERVICES.values():
         for host in view.hosts_in_group(service.group):
             unit = host.unit_states.get(service.main_unit, {})
             if not unit.get("restarting") or _has_service_started(host, service):
@@ -41,9 +41,9 @@ def check_restart_loops(view: ClusterView, findings: Findings) -> None:
             findings.problems.append(problem.as_symptom_of([causes.wrong_own_name_fault(host.name)]))
 
 
-def _has_service_started(host: Host, service: catalogue.Service) -> bool:
+def _has_service_started(host: Host, service: service_definitions.Service) -> bool:
     """Return whether a service has started. A ZooKeeper server without a quorum has started, although it does not serve."""
-    if service is catalogue.ZOOKEEPER:
+    if service is service_definitions.ZOOKEEPER:
         return bool(host.probe_section("zookeeper").get("serving") or host.probe_section("zookeeper").get("looking"))
     if service.name in ("master", "worker", "connect"):
         return bool(host.probe_section(service.name)) and not host.probe_section(service.name)["error"]

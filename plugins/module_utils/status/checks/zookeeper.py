@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes, health
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import (
@@ -34,7 +34,7 @@ def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
             # Another server's failure does not explain a server that refuses connections.
             other_faults = faults.faults_explaining_quorum_wait(view) if response.get("looking") else {causes.ZOOKEEPER_BLOCKED}
             findings.problems.append(
-                problem.as_symptom_of(faults.faults_explaining_service_outage(host, catalogue.ZOOKEEPER, *other_faults))
+                problem.as_symptom_of(faults.faults_explaining_service_outage(host, service_definitions.ZOOKEEPER, *other_faults))
             )
     ensemble = build_managed_ensemble(view)
     if ensemble:
