@@ -76,7 +76,7 @@ def report_ignored_files(ignored: Iterable[str], uploaded: Collection[str], noti
     text = f"Left out as ignored: {', '.join(names[:MAX_REPORTED_NAMES])}"
     if len(names) > MAX_REPORTED_NAMES:
         text += f" and {len(names) - MAX_REPORTED_NAMES} more"
-    text += f". To upload one, add a line such as !{names[0]} to .sparkdignore."
+    text += f". To upload such a file, add a line such as !{names[0]} to .sparkdignore."
     if _may_be_env_file(names[0]):
         text += f" To pass only the variables, use --env-file {names[0]}."
     notice(text)

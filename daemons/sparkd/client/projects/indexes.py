@@ -94,7 +94,7 @@ def _is_index_variable(name: str) -> bool:
 
 def collect_index_settings(project: Project, notice: Notice) -> Indexes:
     """Return the settings of a build. The project's files take precedence over pip's configuration."""
-    configured = _read_pip_settings(notice)
+    configured = _read_pip_settings()
     constraints = () if project.kind is SourceKind.LOCK else _find_constraints(configured)
     constraint_files = [
         requirements_file.read_with_includes(Path(urls.decoded_path(url))) for url in constraints if url.startswith("file:")
@@ -131,10 +131,7 @@ def collect_index_settings(project: Project, notice: Notice) -> Indexes:
     )
 
 
-def _read_pip_settings(notice: Notice) -> dict[str, str]:
-    path = os.environ.get("PIP_CONFIG_FILE")
-    if path and not Path(path).exists():
-        notice(f"warning: PIP_CONFIG_FILE names {path}, which does not exist. Packages may come from the public index.")
+def _read_pip_settings() -> dict[str, str]:
     try:
         return pip_config.read_pip_settings(os.environ, "install")
     except ValueError as error:
@@ -146,10 +143,6 @@ def _apply_index_url(configured: Mapping[str, str], project: Project, notice: No
     pip = dict(configured)
     index_url = project.requirements_file.index_url
     if not urls.is_url(index_url):
-        return pip
-    if project.packages_only and pip.get("index-url", index_url) != index_url:
-        used = strip_url_secrets(pip["index-url"])
-        notice(f"warning: pip's index {used} replaces the index in {project.source_name}. To use the file's index, pass --project.")
         return pip
     pip["index-url"] = index_url
     replaced = pip.pop("extra-index-url", "").split()  # In pip, --index-url replaces all earlier indexes.

@@ -85,6 +85,20 @@ def test_the_remedies_select_the_intended_package(laptop, private, monkeypatch):
     assert laptop.output(*options) == "1.0"
 
 
+@pytest.mark.parametrize("options", [(), (*REQUIREMENTS, "requirements.txt")], ids=["project", "requirements"])
+def test_the_index_of_a_requirements_file_precedes_the_configured_index(laptop, private, monkeypatch, options):
+    monkeypatch.setenv("PIP_INDEX_URL", f"{laptop.url}/company")
+    laptop.write({"requirements.txt": f"--index-url {private}\nrates"})
+    assert laptop.output(*options) == "1.0"
+
+
+def test_a_missing_pip_configuration_is_rejected(laptop, private, monkeypatch):
+    monkeypatch.setenv("PIP_CONFIG_FILE", str(laptop.top / "misspelled.conf"))
+    laptop.write({"requirements.txt": "rates"})
+    with pytest.raises(ClientError, match=r"PIP_CONFIG_FILE names \S+/misspelled\.conf, which does not exist"):
+        laptop.send()
+
+
 def test_a_private_package_may_hide_a_package_on_pypi(laptop, private, monkeypatch):
     monkeypatch.setattr(index_conflicts, "_PYPI_HOSTS", ("localhost",))
     monkeypatch.setenv("PIP_INDEX_URL", f"{laptop.url.replace('127.0.0.1', 'localhost')}/company")

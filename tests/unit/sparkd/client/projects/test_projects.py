@@ -339,7 +339,7 @@ def test_a_byte_order_mark_selects_the_encoding(laptop, encoding):
     ],
 )
 def test_a_file_in_another_encoding_is_rejected_by_name(laptop, monkeypatch, name, options, content):
-    laptop.write({name: content})
+    laptop.write({"pip.conf": "", name: content})
     monkeypatch.setenv("PIP_CONFIG_FILE", str(laptop.root / "pip.conf"))
     with pytest.raises((ClientError, UsageError), match=re.escape(f"{name} is not UTF-8 text. Save it as UTF-8.")):
         laptop.send(*options, "--py", "main.py")
