@@ -53,7 +53,7 @@ class Ensemble:
     def __exit__(self, *_: object) -> None:
         return
 
-    def list_latches(self) -> list[Latch]:
+    def latches(self) -> list[Latch]:
         return self.latches_now
 
     def delete_latch(self, latch: Latch) -> bool:

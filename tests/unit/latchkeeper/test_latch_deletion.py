@@ -50,7 +50,7 @@ def election(zookeeper, monkeypatch):
 
 
 def test_unchanged_latch_is_deleted_once(zookeeper, election):
-    [latch] = election.list_latches()
+    [latch] = election.latches()
     assert election.delete_latch(latch)
     assert not zookeeper.exists(LATCH)
     assert not election.delete_latch(latch)
@@ -58,7 +58,7 @@ def test_unchanged_latch_is_deleted_once(zookeeper, election):
 
 @pytest.mark.parametrize("change", [{"version": 1}, {"czxid": 1}, {"ephemeralOwner": 2}], ids=["written", "recreated", "other_session"])
 def test_latch_that_changed_after_the_listing_is_kept(zookeeper, election, change):
-    [latch] = election.list_latches()
+    [latch] = election.latches()
     zookeeper.nodes[LATCH] = replace(zookeeper.nodes[LATCH], **change)
     assert not election.delete_latch(latch)
     assert zookeeper.exists(LATCH)

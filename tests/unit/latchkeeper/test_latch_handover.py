@@ -21,7 +21,7 @@ OWN, OTHER = Latch("_c_1-latch-0000000004", 0x111, 7, 0), Latch("_c_2-latch-0000
 def leader(tmp_path, monkeypatch):
     """The leader's process and configuration, and the election, whose `delete_latch` the test supplies."""
     config = Config("ZOOKEEPER", "own:8080", masters=("own:8080", "other:8080"), record=str(tmp_path / "master.json"))
-    election = SimpleNamespace(list_latches=lambda: [OWN, OTHER])
+    election = SimpleNamespace(latches=lambda: [OWN, OTHER])
     monkeypatch.setattr(zk, "Election", lambda *_, **__: contextlib.nullcontext(election))
     monkeypatch.setattr(zk, "connected_sessions", lambda _: {OWN.owner, OTHER.owner})
     with subprocess.Popen(["sleep", "600"]) as process:

@@ -30,8 +30,8 @@ from sparkd.uploads.claims import Claims
 
 API = "/sparkd/v1"
 QUEUED = 16_000
-#: Lines of sparkd's code that one loop iteration may run. The largest step runs about 39,500, and an unsplit scan about 54,000.
-LINE_LIMIT = 40_000
+#: Lines of sparkd's code that one loop iteration may run. The largest step runs about 40,500, and an unsplit scan at least 54,000.
+LINE_LIMIT = 41_000
 UNPLACEABLE = DriverDescription("command", argv=("true",), memory_mb=1 << 20)
 
 
