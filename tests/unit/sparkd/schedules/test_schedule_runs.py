@@ -227,6 +227,18 @@ def test_an_edit_starts_no_past_occurrence(world):
     assert world.at("05:00", day=2) == [TONIGHT, time_of("05:00", 2)]
 
 
+def test_a_new_time_zone_starts_no_past_occurrence(world):
+    world.deploy()
+    world.at("02:00")
+    world.finish()
+    world.set_clock("14:00")
+    world.deploy(zone="America/New_York")  # There, 02:00 was at 07:00 UTC.
+    world.at("14:01")
+    assert len(world.drivers()) == 1
+    world.at("07:00", day=2)
+    assert len(world.drivers()) == 2
+
+
 def test_an_edit_records_a_waiting_occurrence_as_missed(world):
     world.deploy()
     world.client().submit(JOB | {"exclusive": "nightly"}, "rerun")

@@ -72,6 +72,28 @@ async def test_impostor_at_a_standby_cannot_block_master_changed(harness: Gatewa
     intruder.writer.close()
 
 
+async def test_driver_without_an_id_does_not_release_an_impostors_held_registration(harness: GatewayHarness) -> None:
+    leader = await harness.leading()
+    standby = await harness.master()
+    driver = await harness.driver(leader)
+    driver.register()
+    app_id = await driver.registered()
+    driver.app_id = ""  # The leader's response was lost.
+    intruder = await Intruder(driver).connect(standby)
+    intruder.register(described("another"))
+    await until(lambda: any(link.pending for link in standby._gateway.applications._links.values()))  # type: ignore[union-attr]
+    await leader.stop()
+    harness.masters.remove(leader)
+    await driver.next(sm.MasterChanged)
+    assert await driver.quiet()
+    assert apps(standby) == [app_id]
+
+    await driver.connect(standby)
+    driver.register()
+    assert await driver.registered() == app_id
+    intruder.writer.close()
+
+
 async def test_held_registrations_use_little_memory(harness: GatewayHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     """A 100 kB stream decodes to 6 MB of objects."""
     from sparkd.spark_peers import pending as module
