@@ -10,12 +10,17 @@ from pathlib import Path
 import jwt
 from aiohttp import web
 from certificates import Authority
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from sparkd.settings import OidcSettings
 from sparkd.util.tls import server_context
 
 DISCOVERY = "/.well-known/openid-configuration"
+
+
+def load_signing_key(key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey | str, algorithm: str) -> jwt.PyJWK:
+    """Return a private key or an HMAC secret in the form that jwt.encode needs."""
+    return jwt.PyJWK(jwt.get_algorithm_by_name(algorithm).to_jwk(key, as_dict=True), algorithm)
 
 
 class Provider:
@@ -42,7 +47,8 @@ class Provider:
         """Return a valid token. A claim with the value None is omitted."""
         now = int(time.time())
         claims = {"iss": self.issuer, "aud": "spark", "iat": now - 5, "exp": now + 3600, "email": email, "email_verified": True} | changes
-        return jwt.encode({name: value for name, value in claims.items() if value is not None}, self.key, "ES256", {"kid": self.key_id})
+        present = {name: value for name, value in claims.items() if value is not None}
+        return jwt.encode(present, load_signing_key(self.key, "ES256"), headers={"kid": self.key_id})
 
     async def _respond(self, request: web.Request) -> web.Response:
         self.requests.append(request.path)

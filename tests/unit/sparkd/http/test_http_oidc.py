@@ -16,7 +16,7 @@ import pytest
 from aiohttp import web
 from cryptography.hazmat.primitives.asymmetric import rsa
 from http_fakes import Client, FakeMaster, serving
-from oidc_provider import DISCOVERY, Provider
+from oidc_provider import DISCOVERY, Provider, load_signing_key
 from secure_web import SecureWeb, basic, bearer
 
 from sparkd import audit
@@ -91,7 +91,6 @@ def test_only_an_email_address_needs_verification() -> None:
     assert oidc.name_in({"email": "a@b", "email_verified": "true"}, "email") == "a@b"
 
 
-@pytest.mark.filterwarnings("ignore:The RSA key")
 def test_only_strong_public_signing_keys_verify(tmp_path: Path) -> None:
     strong, weak = (rsa.generate_private_key(65537, bits) for bits in (2048, 1024))
     to_jwk, signer = jwt.algorithms.RSAAlgorithm.to_jwk, Provider(tmp_path / "provider")
@@ -100,9 +99,11 @@ def test_only_strong_public_signing_keys_verify(tmp_path: Path) -> None:
     assert signing_keys({"keys": unusable}) == []
     keys = signing_keys({"keys": [*unusable, signer.public_key(), public, to_jwk(weak.public_key(), True)]})
     claims = {"iss": SETTINGS.issuer, "aud": ["other", "spark"], "iat": 1, "exp": time.time() + 3600}
-    assert oidc.verified_claims(jwt.encode(claims, strong, "RS256"), keys, SETTINGS) == claims
+    assert oidc.verified_claims(jwt.encode(claims, load_signing_key(strong, "RS256")), keys, SETTINGS) == claims
+    with pytest.warns(match="The RSA key"):
+        weak_token = jwt.encode(claims, load_signing_key(weak, "RS256"))
     with pytest.raises(BadToken):
-        oidc.verified_claims(jwt.encode(claims, weak, "RS256"), keys, SETTINGS)
+        oidc.verified_claims(weak_token, keys, SETTINGS)
 
 
 async def test_roles_and_invalid_tokens_on_both_ports(provider: Provider, tmp_path: Path) -> None:
@@ -114,7 +115,8 @@ async def test_roles_and_invalid_tokens_on_both_ports(provider: Provider, tmp_pa
     invalid = [provider.token(**change) for change in changes]
     invalid += [provider.token(name, groups=["ops"]) for name in (None, "", ["ada@example.org"], "a\nb", "a" * 300)]
     invalid += [other.token(), provider.token("eve@example.org"), valid.rpartition(".")[0] + ".", base64url(b"[" * 4000) + ".e30."]
-    invalid += [jwt.encode(claims, None, "none"), jwt.encode(claims, provider.public_key()["x"], "HS256", {"kid": provider.key_id})]
+    public_key_as_secret = load_signing_key(provider.public_key()["x"], "HS256")
+    invalid += [jwt.encode(claims, None, "none"), jwt.encode(claims, public_key_as_secret, headers={"kid": provider.key_id})]
     table = [(valid, 200, 200), (provider.token("eve", groups=["ops"]), 200, 200), (provider.token("eve", groups=["staff"]), 200, 403)]
     async with master(provider, tmp_path) as client:
         for number, (token, read, write) in enumerate([*table, *((token, 403, 403) for token in invalid)]):
