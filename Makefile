@@ -229,9 +229,13 @@ integration-core: downloads
 integration-extra: downloads $(integration_tools)
 	$(call integration_tests,not (core or gate or interop or slow))
 
+# These unit tests generate fewer cases in `make test`, as the simulations do.
+random_tests = $(sort $(shell grep -rlE '^from (hypothesis|random_budget)' tests/unit --include='test_*.py'))
 .PHONY: gate-tests
 gate-tests: downloads $(integration_tools) workloads ## Run the slow tests that the release gate runs instead of CI
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
+	@$(stage) "Random tests with the full budget" env FULL_RANDOM_TESTS=1 \
+	  pytest -q $(call processes,cpu-bound) --dist worksteal $(slowest) $(random_tests) tests/simulation --ignore $(workload_tests)
 	@$(stage) "Playbook tests of the gate" pytest -q $(call processes,python) $(slowest) -m gate tests/plays
 	@$(stage) "Integration tests of the gate-" pytest -v $(call processes,spark) --dist loadfile $(slowest) -m "gate and not interop" tests/integration
 

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 from hypothesis import HealthCheck, settings
+from random_budget import IS_FULL, scale_to_budget
 from yaml.constructor import SafeConstructor
 
 pytest_plugins = ["leftovers", "other_users", "strict_skips"]
@@ -35,9 +36,13 @@ yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 # Each pass of the garbage collector looks at thousands of collected tests.
 gc.set_threshold(50_000)
 
-# An example's duration depends on the machine's load. CI always runs the same examples, and other runs generate new examples.
+# An example's duration depends on the machine's load. Only a run with the full budget outside CI generates new examples.
 settings.register_profile(
-    "spark-ha", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=os.environ.get("CI") == "true"
+    "spark-ha",
+    max_examples=scale_to_budget(100),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
+    derandomize=not IS_FULL or os.environ.get("CI") == "true",
 )
 settings.load_profile("spark-ha")
 

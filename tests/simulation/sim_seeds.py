@@ -2,8 +2,14 @@
 
 import os
 
+from random_budget import scale_to_budget
 
-def seeds_of(variable, default):
+
+def seeds_of(variable, full_count):
     """Return the seeds that an environment variable lists with commas, or that number of seeds, starting at SPARKD_FIRST_SEED."""
-    given, first = os.environ.get(variable, ""), int(os.environ.get("SPARKD_FIRST_SEED", "0"))
-    return [int(item) for item in given.split(",") if item] if "," in given else list(range(first, first + int(given or default)))
+    setting = os.environ.get(variable, "")
+    if "," in setting:
+        return [int(item) for item in setting.split(",") if item]
+    first = int(os.environ.get("SPARKD_FIRST_SEED", "0"))
+    count = int(setting) if setting else scale_to_budget(full_count)
+    return list(range(first, first + count))

@@ -18,11 +18,11 @@ from sim_seeds import seeds_of
 
 from sparkd.coordination import backup
 
-DEFAULT_SEEDS = 12
+FULL_SEED_COUNT = 12
 FAULTS_PER_SEED = 10
 
 
-@pytest.mark.parametrize("seed", seeds_of("SPARKD_DATA_LOSS_SEEDS", DEFAULT_SEEDS))
+@pytest.mark.parametrize("seed", seeds_of("SPARKD_DATA_LOSS_SEEDS", FULL_SEED_COUNT))
 def test_random_faults_neither_drop_nor_repeat_a_driver(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     scenario = Scenario(seed, tmp_path, monkeypatch)
     with scenario.running():

@@ -23,7 +23,8 @@ from sparkd.core.scheduling.deadlock import executor_of
 from sparkd.core.scheduling.queues import Size
 from sparkd.core.values import Policy, ProcessRef, Queue
 
-SEEDS = seeds_of("SPARKD_QUEUE_SEEDS", 120)
+FULL_SEED_COUNT = 120
+SEEDS = seeds_of("SPARKD_QUEUE_SEEDS", FULL_SEED_COUNT)
 PARTS = 4
 STEPS = 30
 
@@ -237,8 +238,9 @@ def test_maximums_hold_and_guarantees_are_reached(part: int) -> None:
         except AssertionError as error:
             raise AssertionError(f"seed {seed}") from error
         happened += scenario.happened
-    reserved = {f"reserved: {purpose}" for purpose in ("driver", "first executor", "executor", "freed capacity")}
-    assert (+happened).keys() == {"preempted", "failover during preemption", "waits within its guarantee", *reserved}
+    if len(SEEDS) >= FULL_SEED_COUNT:  # Check coverage, so that a simulation in which nothing happens fails.
+        reserved = {f"reserved: {purpose}" for purpose in ("driver", "first executor", "executor", "freed capacity")}
+        assert (+happened).keys() == {"preempted", "failover during preemption", "waits within its guarantee", *reserved}
 
 
 @pytest.mark.parametrize(("queues", "turns"), [(False, False), (True, False), (True, True)], ids=["without queues", "with queues", "turns"])

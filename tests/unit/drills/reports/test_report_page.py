@@ -6,6 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from made_report import LATE, TWICE, check, made, series
 from pages import HOSTILE, Page
+from random_budget import scale_to_budget
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.page import LIMIT_BYTES, page
@@ -150,7 +151,7 @@ def test_host_output_is_escaped() -> None:
     assert reported(report | {"verdict": "aborted", "aborted_because": bad}).count("svg", "timeline") == 4
 
 
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=scale_to_budget(40), deadline=None)
 @given(st.text())
 def test_arbitrary_text_is_escaped(output: str) -> None:
     report = made(checks=[check(text=output, ok=False, why=output)], aborted=output)

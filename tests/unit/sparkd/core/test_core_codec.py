@@ -8,6 +8,7 @@ from typing import Any
 import hypothesis.strategies as st
 import pytest
 from hypothesis import given, settings
+from random_budget import scale_to_budget
 
 from sparkd.core import codec
 from sparkd.core.codec import CodecError, decode, encode
@@ -53,13 +54,13 @@ JSON = st.recursive(
 
 
 @given(VALUES)
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=scale_to_budget(60), deadline=None)
 def test_values_survive_json(value: Any) -> None:
     assert decode(type(value), json.loads(json.dumps(encode(value)))) == value
 
 
 @given(JSON, st.sampled_from([DriverDescription, ApplicationDescription, WorkerInfo, ProcessReport, Driver, Worker, Application, Executor]))
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=scale_to_budget(150), deadline=None)
 def test_invalid_input_raises_only_codec_error(data: Any, cls: type) -> None:
     try:
         decode(cls, data)

@@ -10,6 +10,7 @@ import hypothesis.strategies as st
 from core_harness import CoreHarness, SimWorker, a_driver, an_app
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+from random_budget import scale_to_budget
 
 from sparkd.core import events
 from sparkd.core.codec import encode
@@ -370,8 +371,10 @@ class RoughPacked(Rough):
 
 
 # The test is derandomized, so that only a code change can make it fail. Run longer random searches locally.
-steady = settings(max_examples=30, stateful_step_count=40, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+steady = settings(
+    max_examples=scale_to_budget(30), stateful_step_count=40, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck)
+)
 TestRough = Rough.TestCase
 TestRough.settings = steady
 TestRoughPacked = RoughPacked.TestCase
-TestRoughPacked.settings = settings(steady, max_examples=15)
+TestRoughPacked.settings = settings(steady, max_examples=scale_to_budget(15))

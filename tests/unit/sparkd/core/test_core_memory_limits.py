@@ -4,6 +4,7 @@ import random
 
 import pytest
 from core_harness import CoreHarness, a_driver
+from random_budget import scale_to_budget
 
 from sparkd.core.effects import LaunchExecutor
 from sparkd.core.features import LIMITS, USERS
@@ -95,7 +96,7 @@ def test_an_executor_without_a_size_takes_the_cores_that_the_memory_allows():
     assert sizes(register(limited((4, 8192), (4, 2000)))) == [(2, 1664 + 256), (4, 1664 + 3 * 256)]
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", range(scale_to_budget(30)))
 def test_limits_never_exceed_a_worker_or_a_queues_maximum(seed):
     chance = random.Random(seed)  # noqa: S311
     workers = [(chance.randint(4, 32), chance.randint(3000, 9000)) for _ in range(4)]

@@ -6,6 +6,7 @@ import hypothesis.strategies as st
 import pytest
 from core_harness import CoreHarness, a_driver, an_app
 from hypothesis import given, settings
+from random_budget import scale_to_budget
 
 from sparkd.core import events, ids
 from sparkd.core.entities import UNLIMITED, Worker
@@ -49,7 +50,7 @@ def as_spark_does(demand: Demand, free: list[tuple[int, int]], spread: bool) -> 
     free=st.lists(st.tuples(st.integers(0, 8), st.integers(0, 12)), max_size=6),
     spread=st.booleans(),
 )
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=scale_to_budget(300), deadline=None)
 def test_executors_are_planned_as_spark_does(
     cores_left: int, executors_left: int, unit: int | None, memory: int, free: list[tuple[int, int]], spread: bool
 ) -> None:
@@ -103,7 +104,7 @@ def test_workers_in_the_order_of_the_policy(policy: str, expected: str) -> None:
     shape=st.tuples(st.integers(0, 5), st.integers(0, 5), st.sampled_from(["", "3.5", "4.3"])),
     start=st.integers(0, 12),
 )
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=scale_to_budget(200), deadline=None)
 def test_the_first_worker_that_fits(
     free: list[tuple[int, int]],
     lines: list[int],

@@ -5,11 +5,12 @@ import random
 import re
 from collections import Counter
 
+from random_budget import scale_to_budget
 from sized_cluster import CORES, GPUS, HEAP, SMALL_JOB, STREAM, TASK_GPUS, SizedCluster, cores_of
 
 from sparkd.core import diagnosis, sizes
 
-SEEDS = range(int(os.environ.get("SPARKD_FIT_SEEDS", "400")))
+SEEDS = range(int(os.environ.get("SPARKD_FIT_SEEDS", scale_to_budget(400))))
 HOSTS = [(2, 6, 0), (4, 8, 0), (4, 32, 1), (8, 32, 0), (8, 32, 2), (16, 16, 0), (32, 128, 1)]
 OPTIONS = {
     CORES: ["1", "2", "4", "8", "16", "32"],

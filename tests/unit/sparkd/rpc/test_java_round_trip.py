@@ -12,6 +12,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from java_graphs import FIXTURES, difference, random_graph, recorded
+from random_budget import scale_to_budget
 
 from sparkd.rpc.java.graph import Block, ClassData, ClassDesc, Field, JavaArray, JavaObject, Limits
 from sparkd.rpc.java.reader import read
@@ -49,7 +50,7 @@ def test_scala_collections_round_trip_unchanged(path: Path) -> None:
     assert [name for name, stream in streams.items() if write(read(stream)) != stream] == []
 
 
-@settings(deadline=None, max_examples=150)
+@settings(deadline=None, max_examples=scale_to_budget(150))
 @given(st.randoms(use_true_random=False), st.integers(1, 30))
 def test_random_graphs_round_trip(random: Random, nodes: int) -> None:
     graph = random_graph(random, nodes)

@@ -8,6 +8,7 @@ import typing
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from random_budget import scale_to_budget
 from spark_messages import ALL, ANY, APPLICATION, CLASSES, COMMAND, DRIVER, MASTER, NEW, differences, nodes
 
 from sparkd.rpc.java import reader, writer
@@ -47,7 +48,7 @@ def test_samples_cover_every_message_type() -> None:
 
 
 @given(ANY, st.sampled_from(LINES.all()))
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=scale_to_budget(100), deadline=None)
 def test_generated_messages_round_trip(message: Message, line: SparkVersion) -> None:
     if has(line, message):
         back, fits = decode(encode(message, line), LINES)

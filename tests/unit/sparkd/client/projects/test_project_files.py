@@ -5,6 +5,7 @@ import random
 
 import pytest
 from project_jobs import run, tree
+from random_budget import scale_to_budget
 
 from sparkd.client.projects.files import select_files
 
@@ -36,7 +37,7 @@ def generate_pattern(rng):
 
 
 def test_generated_rules_select_the_same_files_as_git(root):
-    for seed in range(int(os.environ.get("SPARKD_IGNORE_SEEDS", "60"))):
+    for seed in range(int(os.environ.get("SPARKD_IGNORE_SEEDS", scale_to_budget(60)))):
         rng = random.Random(seed)  # noqa: S311
         rules = {name: "".join(f"{generate_pattern(rng)}\n" for _ in range(rng.randrange(5))) for name in IGNORE_FILES}
         tree(root, rules | {".git/config": f"[core]\nignorecase = {seed % 3 == 0}\n"})

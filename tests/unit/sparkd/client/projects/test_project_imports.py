@@ -8,6 +8,7 @@ from packaging.version import Version
 from project_jobs import BUILT, PROJECT, REQUIREMENTS, UV, pyproject, run, tree
 from project_jobs import laptop as laptop
 from project_jobs import online as online
+from random_budget import scale_to_budget
 
 from sparkd.client.projects import stdlib
 
@@ -16,7 +17,7 @@ NAMES = ("argparse", "enum", "json", "pathlib", "typing", "statistics", "calenda
 PROGRAM = f"for name in {NAMES}: print(name, getattr(__import__(name), 'ORIGIN', 'host'))"
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(scale_to_budget(3)))
 def test_generated_name_conflicts_are_resolved_as_in_a_virtual_environment(laptop, seed):
     rng = random.Random(seed)  # noqa: S311
     dependencies = []

@@ -11,6 +11,7 @@ import pytest
 from project_jobs import REQUIREMENTS, UV, pyproject, run, serving, tree
 from project_jobs import laptop as laptop
 from project_jobs import online as online
+from random_budget import scale_to_budget
 from secure_web import SecureWeb
 from wheels import wheel
 
@@ -27,7 +28,7 @@ def versions_from_pip():
     return {f"{package['metadata']['name']}-{package['metadata']['version']}" for package in report["install"]}
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("SPARKD_PIP_SEEDS", "4"))))
+@pytest.mark.parametrize("seed", range(int(os.environ.get("SPARKD_PIP_SEEDS", scale_to_budget(4)))))
 def test_generated_index_options_select_the_same_versions_as_pip(laptop, monkeypatch, seed):
     rng = random.Random(seed)  # noqa: S311
     names = [f"package{number}" for number in range(8)]
