@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import gc
 import inspect
 import os
 import sys
-from contextlib import AbstractAsyncContextManager, AsyncExitStack
+from collections.abc import Generator
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from pathlib import Path
 
 import pytest
@@ -45,6 +47,17 @@ settings.register_profile(
     derandomize=not IS_FULL or os.environ.get("CI") == "true",
 )
 settings.load_profile("spark-ha")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Let one process at a time import a test file, so that only the first process of pytest-xdist compiles it."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with collector.path.open() as file:
+        with suppress(OSError):  # NFS cannot lock a file that is open only for reading.
+            fcntl.flock(file, fcntl.LOCK_EX)
+        return (yield)
 
 
 def pytest_collection_finish() -> None:
