@@ -134,7 +134,8 @@ workload_tests := tests/simulation/test_workload.py
 
 .PHONY: unit
 unit: tools-check ## Run unit tests and the fault simulation
-	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
+	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m "not extra" \
+	  tests/unit tests/simulation --ignore $(workload_tests)
 
 ##@ Simulations and random tests
 
@@ -225,8 +226,10 @@ core_tests = $(sort $(shell grep -rl mark.core tests/integration --include='test
 integration-core: downloads
 	@$(stage) "Core integration tests-" pytest -v $(call processes,mixed) --dist loadfile $(slowest) -m "core and not interop" $(core_tests)
 
+slow_unit_tests = $(sort $(shell grep -rl mark.extra tests/unit tests/simulation --include='test_*.py'))
 .PHONY: integration-extra
 integration-extra: downloads $(integration_tools)
+	@$(stage) "Slow unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m extra $(slow_unit_tests)
 	$(call integration_tests,not (core or gate or interop or slow))
 
 # These unit tests generate fewer cases in `make test`, as the simulations do.

@@ -64,6 +64,7 @@ def test_the_files_of_a_scenario_share_one_lab_in_the_order_of_their_markers(che
     assert events(checkout, "tests/lab") == one + two
 
 
+@pytest.mark.extra
 def test_kept_hosts_are_reused_only_by_the_same_scenario_with_keep_lab(checkout):
     events(checkout, "tests/lab/one", keep="1")
     assert events(checkout, "tests/lab/two", keep="1") == ["remove two", "start two", "a two", "stop two"]

@@ -24,6 +24,7 @@ def _roles(root: Path, option: str, tasks: str = "x: '{{ thing_a }}'") -> list[o
     return script.read_roles(root)
 
 
+@pytest.mark.extra
 @pytest.mark.filterwarnings("ignore:invalid escape sequence")  # A template contains a regular expression.
 def test_the_check_passes_and_the_defaults_parse_as_declared() -> None:
     assert script.main(["--check"]) == 0

@@ -7,6 +7,8 @@ import pytest
 from project import ROOT
 from release_repository import commit, create_repository, run_script
 
+pytestmark = pytest.mark.extra  # These tests start git, make and the script several times each.
+
 MAKEFILE = """\
 fuzz slow interop example-upgrade:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited; test "$$FAIL" != $@

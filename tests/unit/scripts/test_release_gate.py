@@ -3,6 +3,8 @@
 import pytest
 from release_repository import commit, create_repository, run_script
 
+pytestmark = pytest.mark.extra  # These tests start git, make and the script several times each.
+
 MAKEFILE = """\
 ci gate-tests new-seeds example-upgrade faults:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from made_report import LATE, TWICE, check, made, series
@@ -107,6 +108,7 @@ def test_logs_are_shown_and_bounded() -> None:
     assert read.count("span", "bad") == 1
 
 
+@pytest.mark.extra
 def test_page_size_is_limited() -> None:
     many = [[at / 10, at / 10 + 0.09, at % 7 != 0] for at in range(-400, 2_600)]
     states = [[at / 10, at / 10 + 0.1, ("ALIVE", None, "STANDBY", "RECOVERING")[at % 4]] for at in range(-400, 2_600)]

@@ -169,6 +169,7 @@ async def test_large_body_waits_for_the_password_check(secure: SecureWeb) -> Non
             assert (await client.rest("/sparkd/v1/drivers", "POST", json=body, headers=basic("otto", password))).status == status
 
 
+@pytest.mark.extra
 async def test_hundreds_of_users_on_one_address_connect_at_once(secure: SecureWeb, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sparkd.http.tls_listener.TIMEOUT_S", 3600.0)
     monkeypatch.setattr(server, "IDLE_S", 3600.0)

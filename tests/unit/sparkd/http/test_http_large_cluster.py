@@ -81,6 +81,7 @@ async def most_lines_per_iteration(work: Awaitable[Any]) -> tuple[int, Any]:
     return max(counts), result
 
 
+@pytest.mark.extra
 async def test_concurrent_reads_do_bounded_work_per_loop_iteration(monkeypatch: pytest.MonkeyPatch) -> None:
     # Counting lines makes the responses so slow that the master's own timeouts could expire.
     monkeypatch.setattr(pacing, "SLOT_TIMEOUT_S", NEVER_S)
@@ -123,6 +124,7 @@ def record_refreshes(monkeypatch: pytest.MonkeyPatch) -> asyncio.Queue[dict[str,
     return refreshes
 
 
+@pytest.mark.extra
 async def test_the_upload_refresh_does_bounded_work_and_keeps_every_file(monkeypatch: pytest.MonkeyPatch) -> None:
     daemon = master_with(QUEUED)
     expected = {}

@@ -29,6 +29,7 @@ def test_short_fuzz_run_passes() -> None:
     assert sum(outcomes.values()) == 4500
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(
     "fault",
     [IndexError("x"), RecursionError("x"), MemoryError(), UnicodeDecodeError("utf-8", b"", 0, 1, "x"), StreamError("line\nline")],

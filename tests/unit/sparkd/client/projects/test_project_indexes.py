@@ -19,6 +19,8 @@ from sparkd.client import ClientError
 from sparkd.client.projects import requirements_file
 from sparkd.client.projects.cache import Cache
 
+pytestmark = pytest.mark.extra  # These tests run uv several times each.
+
 VERSIONS = ("1.0", "2.0", "3.0", "4.0", "5.0rc1")
 
 

@@ -16,6 +16,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
 from sparkd.client import ClientError
 
+pytestmark = pytest.mark.extra  # These tests run uv several times each.
+
 SOURCES = {
     "requirements": {"requirements.txt": "rates"},
     "pyproject": pyproject("rates"),

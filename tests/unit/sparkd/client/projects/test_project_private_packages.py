@@ -14,6 +14,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from sparkd.client import ClientError
 from sparkd.shared import index_conflicts
 
+pytestmark = pytest.mark.extra  # These tests run uv several times each.
+
 CONFLICT = r"rates 9\.0 is on \S+/company, but \S+/private has a different package.*UV_INDEX_STRATEGY=first-index"
 TARGET = python_lock.Target(MINOR, "x86_64", 2)
 

@@ -14,6 +14,8 @@ from wheels import wheel
 from sparkd.client import ClientError
 from sparkd.commands.common import UsageError
 
+pytestmark = pytest.mark.extra  # These tests run uv several times each.
+
 OLDER = f"3.{sys.version_info.minor - 1}"
 
 

@@ -12,6 +12,8 @@ from sparkd.client import ClientError, Uploads, connect
 from sparkd.commands import common
 from sparkd.commands.submit import command
 
+pytestmark = pytest.mark.extra  # These tests run uv several times each.
+
 SECRET = "PASSWORD=hush-hush\n"
 WORKING_DIR = ("--working-dir", ".")
 both_options = pytest.mark.parametrize("options", [PROJECT, WORKING_DIR], ids=["project", "working-dir"])

@@ -21,6 +21,8 @@ from sparkd.client.projects.files import project_files
 from sparkd.commands.common import UsageError
 from sparkd.shared.secret_keys import redact_settings, redaction_pattern
 
+pytestmark = pytest.mark.extra  # These tests run uv several times each.
+
 both_options = pytest.mark.parametrize("options", [(), (*REQUIREMENTS, "requirements.txt")], ids=["project", "requirements"])
 
 
