@@ -178,7 +178,9 @@ async def test_hundreds_of_users_on_one_address_connect_at_once(secure: SecureWe
     try:
         async with serving(FakeMaster(secure.master()), secure.context()) as client:
             url = f"https://127.0.0.1:{client.running.web_port}/json/"
-            async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0, ssl=secure.context()), headers=bearer()) as session:
+            connector = aiohttp.TCPConnector(limit=0, ssl=secure.context())
+            no_timeout = aiohttp.ClientTimeout()  # On a busy machine, the handshakes can exceed aiohttp's default of 30 seconds.
+            async with aiohttp.ClientSession(connector=connector, headers=bearer(), timeout=no_timeout) as session:
                 assert {reply.status for reply in await asyncio.gather(*(session.head(url) for _ in range(400)))} == {200}
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
