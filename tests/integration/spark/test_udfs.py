@@ -7,7 +7,6 @@ import subprocess
 import venv
 from pathlib import Path
 
-import pytest
 from connect_servers import client_python
 from interop_auth import LocalCluster
 from pyspark_apps import environment
@@ -31,7 +30,6 @@ print("pandas", rows.select(pandas_udf(lambda x: x.add(1), "long")("id")).first(
 """
 
 
-@pytest.mark.core
 def test_a_plain_udf_needs_no_packages_and_a_pandas_udf_uses_the_launcher(tmp_path: Path) -> None:
     home, script, program = home_of("4.3"), tmp_path / "python3", tmp_path / "program.py"
     venv.create(tmp_path / "bare", symlinks=True)

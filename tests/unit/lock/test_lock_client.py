@@ -54,6 +54,7 @@ def test_a_second_run_is_blocked_until_the_release(tmp_path):
     assert bob.acquire() == Acquired()
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("down", ["", "a", "b", "ab"])
 @pytest.mark.parametrize("step", range(6))
 def test_exactly_one_run_wins_wherever_the_other_interrupts(tmp_path, step, down):
@@ -118,6 +119,7 @@ def test_a_nested_run_uses_the_lock_and_does_not_release_it(tmp_path):
     assert files(tmp_path) == dict.fromkeys("abc", "ann")
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("step", range(6))
 def test_the_next_run_succeeds_wherever_the_previous_release_interrupts(tmp_path, step):
     ann, following = Run(tmp_path, "ann"), Run(tmp_path, "next", relation=Relation.ENDED)

@@ -60,6 +60,7 @@ def run_job(defaults, offers, submitted=None, builder=None, limits=True, default
     return harness.cluster.applications[app_id]
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("limits", [True, False])
 @pytest.mark.parametrize("cores", [*range(8, 20), 24, 32, 48, 64, 128])
 def test_a_default_job_uses_most_of_equal_hosts(cores, limits):
@@ -72,6 +73,7 @@ def test_a_default_job_uses_most_of_equal_hosts(cores, limits):
         assert max(one.cores for one in executors) <= 4
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("limits", [True, False])
 @pytest.mark.parametrize("count", [1, 2, 3])
 def test_a_job_runs_on_any_mix_of_hosts_and_after_the_loss_of_any_worker(count, limits):

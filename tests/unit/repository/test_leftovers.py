@@ -10,6 +10,8 @@ import pytest
 from polling import is_running, until
 from project import ROOT
 
+pytestmark = pytest.mark.extra  # Each test starts pytest.
+
 TEST = """
 import leftovers, subprocess
 leftovers.GRACE_S = 0.5

@@ -100,6 +100,7 @@ def undefined(root: Path) -> list[str]:
     return found
 
 
+@pytest.mark.extra
 @pytest.mark.filterwarnings("ignore:invalid escape sequence")  # Ansible accepts unescaped backslashes in templates.
 def test_every_name_is_defined() -> None:
     assert undefined(ROOT) == []

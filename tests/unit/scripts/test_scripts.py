@@ -188,6 +188,7 @@ def test_scripts_are_executable_and_parse(script: str) -> None:
         assert result.returncode == 0, result.stderr
 
 
+@pytest.mark.extra
 def test_spark_checksum_prints_the_sha256_of_the_package(tmp_path: Path) -> None:
     package = tmp_path / "pyspark-4.2.9.tar.gz"
     package.write_bytes(b"nothing that could be run")

@@ -73,6 +73,7 @@ def test_by_default_another_account_is_rejected_by_name(other_users, hosts: tupl
     assert other.startswith("403") and "--allow-user nobody" in other
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize(
     ("options", "expected"), [("--allow-user nobody --allow-user 61001", ["200", "200", "403"]), ("--allow-all-users", ["200"] * 3)]
 )

@@ -95,6 +95,7 @@ def test_a_burst_leaves_most_cores_to_executors(cores: int | None, most_drivers:
     assert all(map(site.cores, apps)) and sum(map(site.cores, apps)) >= 160 * 2 / 3
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("behavior", ["registers late", "requests no executor", "releases its executor"])
 @pytest.mark.parametrize("cores", [4, None])
 def test_jobs_without_executors_do_not_let_drivers_fill_the_cluster(behavior: str, cores: int | None) -> None:
@@ -270,6 +271,7 @@ def test_queued_drivers_do_not_pass_a_queue_that_is_further_below_its_guarantee(
     assert site.used == {"a": 4, "b": 4, "default": 8}
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("sizes", [(1, 1), (1, 2), (2, 1)])
 @pytest.mark.parametrize("workers", [1, 4])
 def test_reservations_do_not_distort_the_shares_of_queues_with_a_backlog(workers: int, sizes: tuple[int, int]) -> None:
@@ -332,6 +334,7 @@ def test_a_withdrawn_request_preempts_nothing_more(withdrawn_s: int) -> None:
     assert (site.preempted, site.cores(batch)) == (0 if withdrawn_s < DELAY_S else 8, 32)
 
 
+@pytest.mark.extra
 def test_a_large_guarantee_is_reclaimed_in_about_one_grace_period() -> None:
     site = Site(Queue("batch", 10, preemptible=True), Queue("prod", 90), workers=50, cores=16)
     site.app("batch")

@@ -28,6 +28,8 @@ from sparkd.http.ui import formatting as ui_format
 from sparkd.http.ui.views import JOB_ROWS
 from sparkd.uploads.claims import Claims
 
+pytestmark = pytest.mark.extra  # These tests build queues with thousands of drivers.
+
 API = "/sparkd/v1"
 QUEUED = 16_000
 #: Lines of sparkd's code that one loop iteration may run. The largest step runs about 39,500, and an unsplit scan about 54,000.
@@ -81,7 +83,6 @@ async def most_lines_per_iteration(work: Awaitable[Any]) -> tuple[int, Any]:
     return max(counts), result
 
 
-@pytest.mark.extra
 async def test_concurrent_reads_do_bounded_work_per_loop_iteration(monkeypatch: pytest.MonkeyPatch) -> None:
     # Counting lines makes the responses so slow that the master's own timeouts could expire.
     monkeypatch.setattr(pacing, "SLOT_TIMEOUT_S", NEVER_S)
@@ -124,7 +125,6 @@ def record_refreshes(monkeypatch: pytest.MonkeyPatch) -> asyncio.Queue[dict[str,
     return refreshes
 
 
-@pytest.mark.extra
 async def test_the_upload_refresh_does_bounded_work_and_keeps_every_file(monkeypatch: pytest.MonkeyPatch) -> None:
     daemon = master_with(QUEUED)
     expected = {}

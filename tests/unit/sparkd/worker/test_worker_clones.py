@@ -20,6 +20,7 @@ from sparkd.processes.files import Origin, WorkDirError
 from sparkd.worker.daemon import Worker
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("host", ["127.0.0.2", "127.0.0.1"])
 async def test_no_driver_runs_twice_if_a_worker_restarts_beside_its_clone(tmp_path: Path, host: str) -> None:
     master, ran = await Master().start(), tmp_path / "ran"

@@ -178,6 +178,7 @@ async def test_a_lost_journal_loses_no_process(tmp_path: Path) -> None:
     await master.stop()
 
 
+@pytest.mark.extra
 @pytest.mark.parametrize("supervised", [True, False])
 async def test_files_deleted_while_the_worker_runs_are_recreated(tmp_path: Path, supervised: bool) -> None:
     work = tmp_path / "work"
