@@ -62,7 +62,8 @@ def orphans():
 def temporary_directory(tmp_path_factory):
     """Give programs a TMPDIR that all users can write to. After the last test, kill and report leftover processes, and remove it."""
     tmp_path_factory.getbasetemp()  # The files of a failing run must be outside the new TMPDIR.
-    with tempfile.TemporaryDirectory(dir="/tmp") as name, pytest.MonkeyPatch.context() as patch:
+    # The default prefix and a random name can form "tmpwd", and sparkd treats an option that contains "pwd" as a secret.
+    with tempfile.TemporaryDirectory(prefix="run", dir="/tmp") as name, pytest.MonkeyPatch.context() as patch:
         Path(name).chmod(0o1777)
         patch.setenv("TMPDIR", name)
         patch.setattr(tempfile, "tempdir", name)

@@ -46,7 +46,7 @@ class OtherUsers:
 def public_directory():
     """A directory that all users can enter. Files that the test creates are readable by default."""
     umask = os.umask(0o022)
-    with tempfile.TemporaryDirectory() as name:
+    with tempfile.TemporaryDirectory(prefix="all") as name:  # See temporary_directory in leftovers.py for the prefix.
         Path(name).chmod(0o755)
         yield Path(name).resolve()
     os.umask(umask)
