@@ -134,7 +134,8 @@ workload_tests := tests/simulation/test_workload.py
 
 .PHONY: unit
 unit: tools-check
-	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
+	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m "not extra" \
+	  tests/unit tests/simulation --ignore $(workload_tests)
 
 # Simulations and random tests
 
@@ -217,13 +218,19 @@ core_tests = $(sort $(shell grep -rl mark.core tests/integration --include='test
 integration-core: downloads
 	@$(stage) "Core integration tests-" pytest -v $(call processes,mixed) --dist loadfile $(slowest) -m "core and not interop" $(core_tests)
 
+slow_unit_tests = $(sort $(shell grep -rl mark.extra tests/unit tests/simulation --include='test_*.py'))
 .PHONY: integration-extra
 integration-extra: downloads $(integration_tools)
+	@$(stage) "Slow unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m extra $(slow_unit_tests)
 	$(call integration_tests,not (core or gate or interop or slow))
 
+# These unit tests generate fewer cases in `make test`, as the simulations do.
+random_tests = $(sort $(shell grep -rlE '^from (hypothesis|random_budget)' tests/unit --include='test_*.py'))
 .PHONY: gate-tests
 gate-tests: downloads $(integration_tools) workloads
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
+	@$(stage) "Random tests with the full budget" env FULL_RANDOM_TESTS=1 \
+	  pytest -q $(call processes,cpu-bound) --dist worksteal $(slowest) $(random_tests) tests/simulation --ignore $(workload_tests)
 	@$(stage) "Playbook tests of the gate" pytest -q $(call processes,python) $(slowest) -m gate tests/plays
 	@$(stage) "Integration tests of the gate-" pytest -v $(call processes,spark) --dist loadfile $(slowest) -m "gate and not interop" tests/integration
 

@@ -2,10 +2,12 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from made_report import LATE, TWICE, check, made, series
 from pages import HOSTILE, Page
+from random_budget import scale_to_budget
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.page import LIMIT_BYTES, render_report_page
@@ -106,6 +108,7 @@ def test_logs_are_shown_and_bounded() -> None:
     assert read.count("span", "bad") == 1
 
 
+@pytest.mark.extra
 def test_page_size_is_limited() -> None:
     many = [[at / 10, at / 10 + 0.09, at % 7 != 0] for at in range(-400, 2_600)]
     states = [[at / 10, at / 10 + 0.1, ("ALIVE", None, "STANDBY", "RECOVERING")[at % 4]] for at in range(-400, 2_600)]
@@ -150,7 +153,7 @@ def test_host_output_is_escaped() -> None:
     assert reported(report | {"verdict": "aborted", "aborted_because": bad}).count("svg", "timeline") == 4
 
 
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=scale_to_budget(40), deadline=None)
 @given(st.text())
 def test_arbitrary_text_is_escaped(output: str) -> None:
     report = made(checks=[check(text=output, ok=False, why=output)], aborted=output)

@@ -28,6 +28,8 @@ from sparkd.http.ui import formatting as ui_format
 from sparkd.http.ui.views import JOB_ROWS
 from sparkd.uploads.claims import Claims
 
+pytestmark = pytest.mark.extra  # These tests build queues with thousands of drivers.
+
 API = "/sparkd/v1"
 QUEUED = 16_000
 #: Lines of sparkd's code that one loop iteration may run. The largest step runs about 40,500, and an unsplit scan at least 54,000.
