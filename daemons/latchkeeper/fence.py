@@ -22,7 +22,7 @@ def fence_dead_master(config: Config) -> str:
     # Estimate when the master died. systemd starts this command as soon as the master exits, so use this command's own start time.
     died = time.monotonic() - min(proc.own_process_age_s(), config.fence_delay_s)
     held = record.load(config.record)
-    verdict = rules.classify_recorded_process(held, proc.boot_id(), process_start_time(held.pid) if held else None)
+    verdict = rules.classify_master_liveness(held, proc.boot_id(), process_start_time(held.pid) if held else None)
     if held is None or verdict != "dead":
         log_event("fence", result=verdict, deleted=[])
         return verdict
@@ -31,7 +31,7 @@ def fence_dead_master(config: Config) -> str:
     while time.monotonic() < end:
         try:
             with zk.Election(held.zookeeper, held.zookeeper_dir, timeout_s=min(3.0, max(0.1, end - time.monotonic()))) as line:
-                plan = rules.plan_fence(line.latches(), held.session, config.fence_delay_s)
+                plan = rules.plan_latch_deletion(line.latches(), held.session, config.fence_delay_s)
                 if not plan.nodes:
                     log_event("fence", result="already gone", session=hex(held.session), deleted=[])
                     return "already gone"

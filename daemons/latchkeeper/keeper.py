@@ -70,7 +70,7 @@ class Keeper:
             self.line.close()
             self.line = None
 
-    def is_record_for_current_process(self) -> bool:
+    def is_record_for_running_master(self) -> bool:
         """Return whether the stored session record describes the master process that is running now."""
         held = self.held
         return held is not None and (held.pid, held.start, held.boot) == (self.pid, self.start, self.boot)
@@ -83,11 +83,11 @@ class Keeper:
         ends = {(socket.local_endpoint, socket.remote_endpoint) for socket in proc.connections_to_ports(self.pid, self.ports)}
         if not ends:  # The master is still starting, or ZooKeeper is unreachable.
             self.since = time.monotonic()
-            return CHECK_S if self.is_record_for_current_process() else SOON_S
+            return CHECK_S if self.is_record_for_running_master() else SOON_S
         now = time.monotonic()
         latches = self.list_latches()
         if (
-            self.is_record_for_current_process()
+            self.is_record_for_running_master()
             and ends == self.ends
             and now - self.checked < FULL_CHECK_S
             and self.is_recorded_latch_present(latches)
@@ -96,7 +96,7 @@ class Keeper:
         ):
             return CHECK_S
         sessions = query_session_ids(ends)
-        own = rules.find_latch_of_sessions(latches, sessions)
+        own = rules.find_latch_owned_by_sessions(latches, sessions)
         if own is None:
             if now - self.since > PATIENCE_S:
                 self.log_problem_once(
@@ -106,7 +106,7 @@ class Keeper:
             return SOON_S
         self.ends, self.checked = ends, now
         held = self.held
-        if held is None or not self.is_record_for_current_process() or not held.url or (held.session, held.node) != (own.owner, own.name):
+        if held is None or not self.is_record_for_running_master() or not held.url or (held.session, held.node) != (own.owner, own.name):
             self.save_latch_record(own)
         self.problem = ""
         return CHECK_S

@@ -110,7 +110,7 @@ class Connection:
     fields: dict[str, str]
 
 
-def tls_files() -> tuple[Path, Path] | None:
+def find_client_tls_files() -> tuple[Path, Path] | None:
     """Return the CA file and the key file for ZooKeeper, or None if they are missing or this user cannot read them."""
     files = ACCESS_DIR / "zookeeper-ca.pem", ACCESS_DIR / "zookeeper.pem"
     return files if all(os.access(file, os.R_OK) for file in files) else None
@@ -124,7 +124,7 @@ def is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
-def uses_tls(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> bool:
+def can_connect_with_tls(host: str, port: int, timeout_s: float = DEFAULT_TIMEOUT_S) -> bool:
     """Return whether this host has a client certificate and the server completes a TLS handshake. Raises Unreachable."""
     try:
         connection = _connect_tls(host, port, time.monotonic() + timeout_s)
@@ -141,7 +141,7 @@ def _connect(host: str, port: int, deadline: float) -> socket.socket:
 
 def _connect_tls(host: str, port: int, deadline: float) -> socket.socket | None:
     """Return a TLS connection, or None if this host has no client certificate or the server has no TLS. Raises OSError."""
-    if not (files := tls_files()):
+    if not (files := find_client_tls_files()):
         return None
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(files[0])

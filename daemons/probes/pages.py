@@ -205,7 +205,7 @@ def _read_token() -> str:
     return token
 
 
-def _connect(host: str, port: int, end: float, context: ssl.SSLContext | None) -> _DeadlineSocket:
+def _connect_with_tls_fallback(host: str, port: int, end: float, context: ssl.SSLContext | None) -> _DeadlineSocket:
     """Connect before the monotonic time ``end``, with TLS if there is a context and the server supports TLS. Raises OSError."""
     plain = socket.create_connection((host, port), timeout=max(end - time.monotonic(), 0.001))
     bounded = _DeadlineSocket(plain.family, plain.type, plain.proto, plain.detach())
@@ -220,7 +220,7 @@ def _connect(host: str, port: int, end: float, context: ssl.SSLContext | None) -
             # because the files and the daemons differ while cluster_secure is being switched.
             if isinstance(error, ssl.SSLCertVerificationError) or "ALERT" in str(getattr(error, "reason", "")):
                 raise
-            return _connect(host, port, end, None)
+            return _connect_with_tls_fallback(host, port, end, None)
     bounded.end = end
     return bounded
 
@@ -235,7 +235,7 @@ def send_get_request(endpoint: str, path: str, timeout_s: float, limit: int, con
     headers = {"Accept": "application/json", "Connection": "close"}
     connection = http.client.HTTPConnection(host, port)
     try:
-        connection.sock = connected = _connect(host, port, time.monotonic() + timeout_s, context)
+        connection.sock = connected = _connect_with_tls_fallback(host, port, time.monotonic() + timeout_s, context)
         encrypted = isinstance(connected, ssl.SSLSocket)
         if not encrypted:
             url = f"http://{endpoint}{path}"

@@ -130,12 +130,12 @@ def boot_id(root: Path = PROC) -> str:
 def connections_to_ports(pid: int, remote_ports: Iterable[int], root: Path = PROC) -> list[Socket]:
     """Return a process's established connections to these ports. Raises OSError if it has exited or belongs to another user."""
     ports = frozenset(remote_ports)
-    return [socket for socket in _process_sockets_in_state(pid, _ESTABLISHED, root) if socket.remote_port in ports]
+    return [socket for socket in _list_sockets_of_process(pid, _ESTABLISHED, root) if socket.remote_port in ports]
 
 
 def listening_addresses(pid: int, root: Path = PROC) -> set[str]:
     """Return the addresses that a process listens on, including 0.0.0.0 and ::. Raises OSError if /proc/PID/fd is unreadable."""
-    return {socket.local_ip for socket in _process_sockets_in_state(pid, LISTEN, root)}
+    return {socket.local_ip for socket in _list_sockets_of_process(pid, LISTEN, root)}
 
 
 def _read_fd_links(folder: Path) -> list[str]:
@@ -160,7 +160,7 @@ def _read_fd_links(folder: Path) -> list[str]:
     return links
 
 
-def _process_sockets_in_state(pid: int, state: int, root: Path) -> list[Socket]:
+def _list_sockets_of_process(pid: int, state: int, root: Path) -> list[Socket]:
     inodes = parse_socket_inodes(_read_fd_links(root / str(pid) / "fd"))
     found = []
     for name in ("tcp", "tcp6"):

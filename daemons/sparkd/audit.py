@@ -1,6 +1,6 @@
 """The audit log: one line for each change that a client requests, each login and each rejected request.
 
-A server calls `attribute_actions` for every request. Code further down then calls `record`, and needs no parameter for the client.
+A server calls `audit_actor_context` for every request. Code further down then calls `record`, and needs no parameter for the client.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ _limits: dict[tuple[str, bool], LogLimit] = {}
 
 
 @contextlib.contextmanager
-def attribute_actions(actor: Actor) -> Iterator[Actor]:
+def audit_actor_context(actor: Actor) -> Iterator[Actor]:
     """Attribute the block's actions to `actor`."""
     previous = _actor.set(actor)
     try:
@@ -73,7 +73,7 @@ def record(action: str, target: str, result: Result, detail: str = "", actor: Ac
         # Separate limits keep a flood of anonymous requests from hiding failed logins, or the rejected requests of known users.
         kind = action, bool(actor.role)
         if kind not in _limits:
-            _limits[kind] = LogLimit(action, partial(_report_suppressed, action))
+            _limits[kind] = LogLimit(action, partial(_log_suppressed_line_count, action))
         if not _limits[kind].allow_log_line():
             return
     _write_line(actor, action, target, result, detail)
@@ -85,7 +85,7 @@ def flush_suppressed_counts() -> None:
         _limits.popitem()[1].report_suppressed_lines()
 
 
-def _report_suppressed(action: str, lines: int) -> None:
+def _log_suppressed_line_count(action: str, lines: int) -> None:
     _write_line(Actor(), action, "", "suppressed", "", f" lines={lines}")
 
 

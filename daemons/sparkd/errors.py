@@ -29,7 +29,7 @@ class NotDurable(Exception):
     uncertain = False
 
 
-def retry_advice(error: NotAlive | NotDurable) -> str:
+def interrupted_request_advice(error: NotAlive | NotDurable) -> str:
     """Return advice to append to the error of a kill or clear request that may have taken effect. Return "" if it had no effect."""
     return " The request was interrupted and may have taken effect in part or in full. Repeat it." if error.uncertain else ""
 

@@ -66,7 +66,9 @@ def delete_dead_master_latch(
         return "given up", f"{type(error).__name__} {error}"
 
 
-def fence_and_log(record_path: Path, secret: str = "", limit_s: float = LIMIT_S, session: minimal_client.Session | None = None) -> str:
+def delete_latch_and_log_result(
+    record_path: Path, secret: str = "", limit_s: float = LIMIT_S, session: minimal_client.Session | None = None
+) -> str:
     """Run `delete_dead_master_latch`, print a log line with the result, and return the result."""
     began = time.monotonic()
     result, detail = delete_dead_master_latch(record_path, secret, limit_s, session)
@@ -96,7 +98,7 @@ def _delete_latch(
     while (now := time.monotonic()) < end:
         if prepared is not None:
             session, prepared = prepared, None
-            if not _sync_session(session, min(end, now + FIRST_WAIT_S)):
+            if not _wait_for_server_to_catch_up(session, min(end, now + FIRST_WAIT_S)):
                 continue
         else:
             if record.tls is not None and tls is None:
@@ -128,7 +130,7 @@ def _delete_latch(
     return "given up", problem
 
 
-def _sync_session(session: minimal_client.Session, end: float) -> bool:
+def _wait_for_server_to_catch_up(session: minimal_client.Session, end: float) -> bool:
     """Wait until the server of an older session has applied all transactions. On failure, close the session and return False.
 
     A lagging server could report a recently created latch as missing. Opening a new session is itself a transaction.
@@ -165,7 +167,7 @@ def main(arguments: list[str]) -> int:
             secret = secret_file.read_text(encoding="utf-8").strip()
         except OSError as error:
             print(f"event=fence secret_file={secret_file} why={error.strerror!r}", file=sys.stderr)
-    fence_and_log(Path(arguments[0]), secret)
+    delete_latch_and_log_result(Path(arguments[0]), secret)
     return 0
 
 

@@ -112,7 +112,7 @@ class LocalCluster:
         given = os.environ.get("SPARKD_SECRET", "")
         for path, text in ((self.secret_file, given), (self.zookeeper_secret_file, ""), (self.token_key_file, "")):
             if text or not path.exists():
-                _write_secret(path, text or secrets.token_urlsafe(48))
+                _write_private_file(path, text or secrets.token_urlsafe(48))
         if self.shape.tokens:
             self._token = Token.read(self.token_key_file)
 
@@ -158,7 +158,7 @@ class LocalCluster:
         """Write a daemon's configuration directory, and return the daemon's environment."""
         conf = self.directory / name / "conf"
         conf.mkdir(parents=True, exist_ok=True)
-        _write_secret(conf / "spark-defaults.conf", self._format_spark_defaults(own))
+        _write_private_file(conf / "spark-defaults.conf", self._format_spark_defaults(own))
         return {**self._environ, "SPARK_CONF_DIR": str(conf)}
 
     def latch_record(self, name: str) -> Path:
@@ -231,7 +231,7 @@ class LocalCluster:
 
     # --- processes -------------------------------------------------------------------------------------------------
 
-    def _create_children(self) -> None:
+    def _configure_child_processes(self) -> None:
         if self.shape.recovery == "zookeeper":
             java = up_zookeeper.find_java(self._environ)
             jars = up_zookeeper.find_class_path(self._environ, self.directory / "zookeeper")
@@ -297,7 +297,7 @@ class LocalCluster:
         end = time.monotonic() + timeout_s
         self._prepare_directory()
         if not self.children:
-            self._create_children()
+            self._configure_child_processes()
         self._guard = self._guard or up_child.start_cleanup_guard(self.mark)
         for child in self.children.values():
             child.start()
@@ -499,7 +499,7 @@ def _escape_property_value(value: str) -> str:
     return value.replace("\\", "\\\\").replace("\n", "\\n")
 
 
-def _write_secret(path: Path, text: str) -> None:
+def _write_private_file(path: Path, text: str) -> None:
     """Write a file that only its owner can read."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "w") as file:

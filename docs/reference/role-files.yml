@@ -44,7 +44,7 @@ spark:
     from: [plugins/module_utils/preflight/auto_size.py:compute_sizes]
   - paths: [/etc/spark/.cluster-defaults.json]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_defaults_record_entry]
+    from: [plugins/module_utils/install/spark_files.py:_defaults_version_file_entry]
   - paths: [/etc/spark/java-opts]
     note: "Options for all of Spark's JVMs."
     task: configure.yml
@@ -64,7 +64,7 @@ spark:
     from: [plugins/module_utils/install/spark_files.py:_operator_token_entry]
   - paths: [/etc/spark/users/, /var/lib/spark-users/]
     task: configure.yml
-    from: [plugins/module_utils/install/access/user_files.py:build_module_arguments, plugins/modules/spark_users.py]
+    from: [plugins/module_utils/install/access/user_files.py:module_arguments_with_users, plugins/modules/spark_users.py]
   - paths: [/etc/spark/.DAEMON-defaults]
     task: configure.yml
     from: [plugins/module_utils/install/settings/daemon_defaults.py:settings_digest_files]

@@ -34,7 +34,7 @@ class InventoryVariables(HostVariables):
             return super().__getitem__(name)
         except AnsibleError as error:
             raise ValueError(
-                f"{name} of {self._raw['inventory_hostname']} cannot be evaluated: {artifacts.redact_logins(error.message)}. "
+                f"{name} of {self._raw['inventory_hostname']} cannot be evaluated: {artifacts.redact_url_credentials(error.message)}. "
                 "playbooks/bundle.yml gathers no facts. If the value depends on facts, set it by group or by host instead."
             ) from None
 
@@ -79,7 +79,7 @@ class Contents:
             scala = Scala({**{name: variables[name] for name in names}, "spark_artifact": self.sparks[version]})
             self._download_into_bundle(scala.archive_urls(), variables["scala_checksum"])
         jars = spark_extras.parse_extra_jars(variables["spark_extra_jars"])
-        if connectors.required_connectors(variables) and self._mark_fetched_if_new(connectors.LOCK):
+        if connectors.required_connectors(variables) and self._record_download_if_new(connectors.LOCK):
             earlier = self._writer.directory / connectors.LOCK
             lock = maven.resolve_connector_lock(variables, connectors.parse_lock(earlier.read_bytes()) if earlier.is_file() else {})
             self._writer.add_text_file(connectors.LOCK, connectors.format_lock(lock))
@@ -87,7 +87,7 @@ class Contents:
         for jar in jars:
             if not jar.is_url:
                 self.local_files.add(jar.source)
-            elif self._mark_fetched_if_new(jar.source, str(jar.checksum)):
+            elif self._record_download_if_new(jar.source, str(jar.checksum)):
                 self._writer.add_download(jar.source, *spark_extras.download_jar(jar, self._cache))
 
     def _add_python_archives(self, python: python_extras.ExtraPython) -> None:
@@ -115,11 +115,11 @@ class Contents:
             self._writer.add_spark_archive(Path(self.sparks[version]["spark"]["path"]))
 
     def _download_into_bundle(self, urls: list[str], checksum: str, suffix: str = "", subdirectory: str = "") -> None:
-        if self._mark_fetched_if_new(*urls, checksum):
+        if self._record_download_if_new(*urls, checksum):
             _, path, sha256 = artifacts.fetch_into_cache(self._cache / subdirectory, urls, checksum, suffix)
             self._writer.add_download(urls[0], path, sha256)
 
-    def _mark_fetched_if_new(self, *key: str) -> bool:
+    def _record_download_if_new(self, *key: str) -> bool:
         new = key not in self._fetched
         self._fetched.add(key)
         return new

@@ -85,12 +85,12 @@ class ActionModule(HostAction):
 
     def _build_bundle_files(self, name: str, existing: Mapping[str, bytes]) -> dict[str, bytes]:
         variables = self.variables
-        secure, granted = variables["cluster_secure"], self._resolve_role_and_secrets(name)
+        secure, granted = variables["cluster_secure"], self._select_role_and_secrets(name)
         submits, variables.evaluated["client_role"] = granted.role != "viewer", granted.role
         files = {MARKER: b"", ".gitignore": b"*\n"}
         if variables["spark_daemons"] == "sparkd":
             current, key = existing.get("token", b"").decode("latin-1"), self._read_deployed_credential("secrets", "secrets", "rest")
-            revocations = [{"content": content} for content in self._task_field_by_master("revocations", "content").values()]
+            revocations = [{"content": content} for content in self._task_result_field_by_master("revocations", "content").values()]
             token = tokens.reuse_or_issue_token(current, key, {"sub": name, "role": granted.role}, revocations, time.time(), granted.user)
             files["token"] = f"{token}\n".encode()
         if secure:
@@ -135,20 +135,21 @@ class ActionModule(HostAction):
 
     def _deployed_submission_defaults(self) -> dict[str, str]:
         """Return the defaults that the deployed masters add to submissions."""
-        contents = list(self._task_field_by_master("defaults", "content").values())
+        contents = list(self._task_result_field_by_master("defaults", "content").values())
         return config_files.parse_properties(base64.b64decode(str(contents[0])).decode()) if contents else {}
 
     def _connector_files_and_properties(self, properties: Mapping[str, str]) -> tuple[dict[str, bytes], Mapping[str, str]]:
         """Return the files that give a client-mode driver the deployed connectors, and the properties that such a driver gets."""
         locks = [
-            connectors.parse_lock(base64.b64decode(str(text))) for text in self._task_field_by_master("connectors", "content").values()
+            connectors.parse_lock(base64.b64decode(str(text)))
+            for text in self._task_result_field_by_master("connectors", "content").values()
         ]
         if not (part := locks[0].get(str(self.variables["spark_version"])) if locks else None):
             return {}, properties
         self.mark_vault_values_as_secret(*{"spark_defaults"} & set(self.variables))
         urls = map(artifacts.strip_url_secrets, connectors.repository_urls(self.variables["spark_maven_repositories"], part["central"]))
-        properties = settings.add_bundle_connectors(self.variables, properties, part["connectors"])
-        jars = {path: sha256 for path, sha256 in part["jars"].items() if not maven.is_native_engine(part, path)}
+        properties = settings.add_bundle_connector_properties(self.variables, properties, part["connectors"])
+        jars = {path: sha256 for path, sha256 in part["jars"].items() if not maven.is_native_engine_jar(part, path)}
         files = {
             "connectors.sh": self.render_template("client/connectors.sh.j2", jars=jars, repositories=list(urls)).encode(),
             "connectors.conf": self.render_template("client/spark-defaults.conf.j2", properties=properties).encode(),
@@ -173,18 +174,20 @@ class ActionModule(HostAction):
             masters.append(routes.Master(host, rest, web, address or host, port, user))
         return dict(routes.build_master_routes(masters, route, variables["client_addresses"], variables["client_tunnel_port"]))
 
-    def _resolve_role_and_secrets(self, name: str) -> access.Access:
+    def _select_role_and_secrets(self, name: str) -> access.Access:
         """Return the bundle's role and secrets. They depend on the deployed users, because the inventory may be outdated."""
         role, secure = self.variables["client_role"], self.variables["cluster_secure"]
-        users = next((found["users"] for found in self._task_field_by_master("secrets", "secrets").values() if found.get("users")), "")
+        users = next(
+            (found["users"] for found in self._task_result_field_by_master("secrets", "secrets").values() if found.get("users")), ""
+        )
         if secure and user_registry.has_separate_users(users):
-            return access.resolve_user_access(name, role, users)
+            return access.select_user_role_and_secrets(name, role, users)
         access.find_listed_user(name, users if secure else "")
         secret = self._read_deployed_credential("secrets", "secrets", "spark") if secure and role == "operator" else ""
         return access.Access(role, secret, secret)
 
     def _deployed_python_environments(self) -> pythons.Pythons:
-        hosts = self._task_field_by_master("python", "target")
+        hosts = self._task_result_field_by_master("python", "target")
         masters = [self.task_vars["hostvars"][host]["__client_python"] for host, target in hosts.items() if target]
         return pythons.deployed_python_versions(masters, self.variables["cluster_packages_dir"])
 
@@ -193,8 +196,10 @@ class ActionModule(HostAction):
 
     def _build_certificate_files(self, name: str, existing: Mapping[str, bytes], submits: bool) -> dict[str, bytes]:
         variables, now = self.variables, datetime.now(UTC)
-        stored = [found.get("web", "") for found in self._task_field_by_master("authorities", "stored").values()]
-        trusted = {host: texts["web"] for host, texts in self._task_field_by_master("authorities", "trusted").items() if texts.get("web")}
+        stored = [found.get("web", "") for found in self._task_result_field_by_master("authorities", "stored").values()]
+        trusted = {
+            host: texts["web"] for host, texts in self._task_result_field_by_master("authorities", "trusted").items() if texts.get("web")
+        }
         if len(set(trusted.values())) > 1:
             raise ValueError(
                 make_commands_runnable(f"The web CA differs between {', '.join(trusted)}. Run ansible-playbook site.yml first.")
@@ -215,7 +220,7 @@ class ActionModule(HostAction):
         elif submits:
             Display().warning("certificates_web_ca has no private key, so the bundle has no key store and disables the drivers' web UIs.")
         if web.is_generated:
-            masters = {host: found for host, found in self._task_field_by_master("certificate", "files").items() if found}
+            masters = {host: found for host, found in self._task_result_field_by_master("certificate", "files").items() if found}
             if missing := [host for host in variables["cluster_masters"] if host not in masters]:
                 Display().warning(f"browser-ca.pem is not valid for {', '.join(missing)}. Run the playbook again with all masters.")
             texts = [file["certificates"] for found in masters.values() for file in found.values()]
@@ -224,7 +229,7 @@ class ActionModule(HostAction):
         return files
 
     @cached_property
-    def _masters_current_secrets_first(self) -> list[str]:
+    def _masters_up_to_date_first(self) -> list[str]:
         """The masters of the play, starting with a master that has the current secrets. Raises ValueError."""
         hosts = self.variables["ansible_play_hosts"]
         results = {host: self.task_vars["hostvars"][host].get("__client_secrets", {}) for host in hosts}
@@ -233,14 +238,14 @@ class ActionModule(HostAction):
             raise ValueError(make_commands_runnable(f"No bundle was written. {selected['problem']}"))
         return sorted(hosts, key=lambda host: host != selected["host"])
 
-    def _task_field_by_master(self, task: str, field: str) -> dict[str, Mapping[str, Any]]:
+    def _task_result_field_by_master(self, task: str, field: str) -> dict[str, Mapping[str, Any]]:
         """Return a field of a task's result for each master that responded."""
-        results = {host: self.task_vars["hostvars"][host].get(f"__client_{task}", {}) for host in self._masters_current_secrets_first}
+        results = {host: self.task_vars["hostvars"][host].get(f"__client_{task}", {}) for host in self._masters_up_to_date_first}
         return {host: result[field] for host, result in results.items() if field in result}
 
     def _read_deployed_credential(self, task: str, field: str, key: str) -> str:
         """Return a credential from the first master that has it. Raises ValueError."""
-        results = self._task_field_by_master(task, field)
+        results = self._task_result_field_by_master(task, field)
         if not results:
             raise ValueError("No master can be reached, so the cluster's credentials cannot be read. Check the ssh connections.")
         if value := next((found[key] for found in results.values() if found.get(key)), ""):

@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file im
     decode,
     encode,
     is_default_file_name,
-    verify_backup,
+    parse_and_verify_backup,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import replace_control_characters
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import format_summary
@@ -40,7 +40,7 @@ class ActionModule(DocumentedAction):
                 saved = select_secrets_for_backup(args["secrets"] or {})
                 return self._save_and_prune_backups(path, Backup(args["cluster"] or "", args["records"], saved), args["keep"])
             if args["verify"]:
-                found, records = verify_backup(self._read_and_decrypt(path))
+                found, records = parse_and_verify_backup(self._read_and_decrypt(path))
                 secrets = ", ".join(sorted(found.secrets)) or "none"
                 lines = [f"{path} is a valid backup of {found.cluster or 'the records'}:", *format_summary(records), f"secrets: {secrets}"]
                 self._display.display("\n".join(map(replace_control_characters, lines)))
@@ -77,7 +77,7 @@ class ActionModule(DocumentedAction):
         if keep and not is_default_file_name(path.name, backup.cluster):
             raise AnsibleActionFail(f"backup_keep={keep} needs the default file names. Set backup_dir instead of backup_file={path}.")
         text = encode(backup)
-        cluster_id = verify_backup(text)[1].cluster_id
+        cluster_id = parse_and_verify_backup(text)[1].cluster_id
         lines = [self._write_and_verify_file(path, text)]
         for old in self._older_backups(path, backup.cluster, cluster_id)[keep - 1 :] if keep else ():
             try:
@@ -97,7 +97,7 @@ class ActionModule(DocumentedAction):
         for path in new.parent.glob("*.json"):
             if path != new and is_default_file_name(path.name, cluster) and path.is_file() and not path.is_symlink():
                 try:
-                    found, records = verify_backup(self._read_and_decrypt(path))
+                    found, records = parse_and_verify_backup(self._read_and_decrypt(path))
                 except BackupError as error:
                     self._display.warning(f"backup_keep ignores {path}: {error}")
                     continue

@@ -47,7 +47,7 @@ class ActionModule(DocumentedAction):
             raise AnsibleActionFail(f"lock_wait_s is {args['wait_s']}. Set it to 0 or more.")
         if watcher.confirm_lock_is_held():
             return {"changed": False}
-        return dict(watcher.start_watcher(_build_lock_holder(int(args["expiry_s"])), _lock_hosts, args["wait_s"], args["force"]))
+        return dict(watcher.start_watcher(_build_lock_holder_record(int(args["expiry_s"])), _lock_hosts, args["wait_s"], args["force"]))
 
     def _use_delegate_ssh_address(self, variables: Mapping[str, Any]) -> None:
         """Make the ssh connection use the address of the host that the task is delegated to.
@@ -64,7 +64,7 @@ class ActionModule(DocumentedAction):
         return f"{result['stdout']}\n{strip_connection_closed_notice(result['stderr'])}"
 
 
-def _build_lock_holder(expiry_s: int) -> Holder:
+def _build_lock_holder_record(expiry_s: int) -> Holder:
     """Return the record that identifies this playbook run in the lock file.
 
     The task runs in a child process of ansible-playbook, so the record contains the parent's pid.

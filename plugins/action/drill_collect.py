@@ -12,7 +12,7 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.transfer import (
     TransferError,
-    decompress_chunks,
+    decompress_base64_in_chunks,
     validate_file_name,
     validate_received_files,
 )
@@ -53,5 +53,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 def _decompress_to_file(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("wb") as file:
-        for piece in decompress_chunks(text):
+        for piece in decompress_base64_in_chunks(text):
             file.write(piece)

@@ -15,7 +15,7 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import evaluate_drill, measured_threshold_terms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import evaluate_drill, measured_threshold_inputs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import parse_expectations
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE
@@ -54,8 +54,8 @@ class ActionModule(DocumentedAction):
                 steps = [line for turn in turns for line in turn["steps"]] if soaked else convert_to_observer_clock(args["steps"], clock)
             else:
                 steps = []
-            controller.write_steps(directory / "steps.jsonl", plan["seat"], args["clock"], args["begun"], steps, healing)
-            truncated = controller.truncated_files(variables, "__drill_collected")
+            controller.write_step_records(directory / "steps.jsonl", plan["seat"], args["clock"], args["begun"], steps, healing)
+            truncated = controller.partially_fetched_files(variables, "__drill_collected")
             judged: dict[str, Any] = {}
             aborted = args["aborted_because"]
             if truncated and not soaked:
@@ -92,7 +92,7 @@ def _evaluate_recorded_drill(planned: Mapping[str, Any], directory: Path, variab
     plan, kind = planned["plan"], str(planned["plan"]["kind"])
     drill = DRILLS[plan["drill"]]
     recorded = parse_recording(plan, controller.read_recorded_files(directory), planned["before"])
-    settings = {**planned["wanted"]["settings"], **measured_threshold_terms(plan, recorded)}
+    settings = {**planned["wanted"]["settings"], **measured_threshold_inputs(plan, recorded)}
     known = effective_thresholds(drill_thresholds(drill, kind, loses_worker=bool(parse_expectations(plan).lost_on)), settings, variables)
     evaluated: dict[str, Any] = evaluate_drill(plan, recorded, known, drill.allowed if kind == APACHE else {}).as_dict()
     return evaluated

@@ -26,10 +26,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene i
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import (
     DRILLS_AND_SOAK,
     SOAK,
-    cluster_shape,
     format_schedule_lines,
     generate_schedule,
     parse_minutes_and_seed,
+    summarize_cluster_topology,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, parse_threshold_overrides
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
@@ -95,7 +95,7 @@ class ActionModule(DocumentedAction):
         if report is None:
             return {"go": False}
         answers = controller.task_results_by_host(variables, "__drill_healed", "__drill_lab_healed")
-        for line in summaries.interrupted_faults(answers):
+        for line in summaries.describe_leftover_faults(answers):
             self._display.display(f"An earlier drill was interrupted: {line}", color=constants.COLOR_WARN)
         result: dict[str, Any] = {"go": False, "plan": {}, "before": report, "directory": str(directory), "wanted": args}
         try:
@@ -103,7 +103,9 @@ class ActionModule(DocumentedAction):
                 raise Refusal(
                     "an earlier drill's faults cannot be rolled back: " + "; ".join(text for texts in left.values() for text in texts)
                 )
-            decided = build_plan(request, summaries.subtract_test_load(report, args["kept"], request.executor_memory_mb)).as_dict()
+            decided = build_plan(
+                request, summaries.exclude_test_load_from_usage(report, args["kept"], request.executor_memory_mb)
+            ).as_dict()
             if decided["skip"] and not args["many"]:
                 raise Refusal(decided["skip"])
             result["turns"] = self._plan_soak_schedule(args, decided, report, minutes, seed) if request.drill == SOAK.name else []
@@ -131,7 +133,7 @@ class ActionModule(DocumentedAction):
         """Return a soak test's fault schedule, and add its title, seed and duration to the plan."""
         plan |= {"title": f"Random faults for {minutes:g} minutes, seed {seed}", "seed": seed, "minutes": minutes}
         scene = soak.build_scene(soak.cluster_from_plan(plan, before, args), plan["victim"], plan["standbys"], {})
-        turns = generate_schedule(seed, minutes, cluster_shape(scene), DRILLS)
+        turns = generate_schedule(seed, minutes, summarize_cluster_topology(scene), DRILLS)
         self._display.display(f"Soak of {minutes:g} minutes, seed {seed}: {len(turns)} faults at most.")
         for line in format_schedule_lines(turns):
             self._display.display(line)

@@ -26,11 +26,11 @@ class ActionModule(DocumentedAction):
         """Print the summary. Fail if it contains a failure, unless `keep_going` is set."""
         outcomes = summaries.parse_run_results(args["results"])
         if args["of"] == "healing":
-            failure = self._summarize_cleanup(variables, args["drill_dir"])
+            failure = self._report_fault_rollbacks(variables, args["drill_dir"])
         elif args["of"] == "series":
-            failure = "" if self._task.check_mode else self._summarize_drill_series(outcomes, args, variables)
+            failure = "" if self._task.check_mode else self._write_and_print_series_report(outcomes, args, variables)
         else:
-            failure = self._summarize_drill_runs(outcomes, args)
+            failure = self._report_repeated_drill_runs(outcomes, args)
         if failure and not args["keep_going"]:
             return {"failed": True, "msg": failure}
         return {"passed": not failure}
@@ -39,7 +39,7 @@ class ActionModule(DocumentedAction):
         for line in lines:
             self._display.display(line, color=constants.COLOR_WARN)
 
-    def _summarize_drill_runs(self, outcomes: list[summaries.Result], args: Mapping[str, Any]) -> str:
+    def _report_repeated_drill_runs(self, outcomes: list[summaries.Result], args: Mapping[str, Any]) -> str:
         """Print the medians and maximums if there were several runs. Return why the drill failed, or an empty string."""
         # In check mode the drill is only planned, so there are no measurements. Fail only if the planning rejected the drill, as a real
         # run would.
@@ -57,7 +57,9 @@ class ActionModule(DocumentedAction):
         failure = summaries.drill_failure_message(args["drill"], outcomes) or "; ".join(unmet)
         return "; ".join(filter(None, (failure, summaries.unhealthy_cluster_warning(args["cluster"]))))
 
-    def _summarize_drill_series(self, outcomes: list[summaries.Result], args: Mapping[str, Any], variables: Mapping[str, Any]) -> str:
+    def _write_and_print_series_report(
+        self, outcomes: list[summaries.Result], args: Mapping[str, Any], variables: Mapping[str, Any]
+    ) -> str:
         """Write index.html and junit.xml, and print a table. Return why the series failed, or an empty string."""
         home = Path(args["reports"]).resolve()
         mine = [found.report for found in controller.load_reports([Path(one.file) for one in outcomes if one.file])[0]]
@@ -82,15 +84,15 @@ class ActionModule(DocumentedAction):
         self._display.display(f"\n{table}")
         self._display.display(make_commands_runnable(last), color=constants.COLOR_ERROR if bad else constants.COLOR_OK)
         self._print_warnings(unread)
-        why: str = controller.unknown_tags_error(variables) or summaries.series_failure_message(outcomes, [*missed, *left])
+        why: str = controller.unknown_tags_error(variables) or summaries.drill_series_failure_message(outcomes, [*missed, *left])
         return f"{why} (index: {home / 'index.html'})" if why else ""
 
-    def _summarize_cleanup(self, variables: Mapping[str, Any], drill_dir: str) -> str:
+    def _report_fault_rollbacks(self, variables: Mapping[str, Any], drill_dir: str) -> str:
         """Print the faults that interrupted drills left. Return a message about failed rollbacks, or an empty string."""
         answers = controller.task_results_by_host(variables, "__drill_healed", "__drill_lab_healed")
         if left := summaries.failed_rollbacks_by_host(answers, drill_dir):
             return "Rollback failed: " + "; ".join(line for lines in left.values() for line in lines)
-        self._print_warnings(summaries.interrupted_faults(answers))
+        self._print_warnings(summaries.describe_leftover_faults(answers))
         found = {host: [to_single_line(name) for name in answer["healed"]] for host, answer in answers.items() if answer.get("healed")}
         # `answers` may also have an entry for the controller, which is not a cluster host and is not counted.
         hosts = answers.keys() & set(variables.get("ansible_play_hosts_all", ()))

@@ -27,7 +27,7 @@ class ActionModule(HostAction):
         arguments = validate_task_arguments(self)
         if arguments["state"] == "pruned":
             self._remove_existing_paths(layout.unused_paths(self.variables))
-        elif files := [file for file in layout.host_certificate_files(self.variables) if file.needed]:
+        elif files := [file for file in layout.all_possible_certificate_files(self.variables) if file.needed]:
             texts = self.variables["__certificates_selected"]["authorities"]
             authorities = {kind: authority.parse_ca(str(text), f"certificates_{kind}_ca") for kind, text in texts.items()}
             if arguments["state"] == "valid":

@@ -42,7 +42,7 @@ class ActionModule(HostAction):
         A host that was removed from a group may still have the files of that group's service.
         """
 
-        def get_variable_with_overrides(name: str) -> Any:
+        def variable_as_if_secure_sparkd(name: str) -> Any:
             if name == "spark_daemons":
                 return "sparkd"  # Always include sparkd's paths, because sparkd stays installed after a switch to Apache's daemons.
             if name == "cluster_secure":
@@ -50,6 +50,6 @@ class ActionModule(HostAction):
             return None if name in ("spark_conf_files", "spark_user_home") else self.variables.get(name)
 
         return {
-            "spark": claims.build_spark_claims(get_variable_with_overrides, claims.SPARK_UNITS),
-            "zookeeper": claims.build_zookeeper_claims(get_variable_with_overrides),
+            "spark": claims.build_spark_claims(variable_as_if_secure_sparkd, claims.SPARK_UNITS),
+            "zookeeper": claims.build_zookeeper_claims(variable_as_if_secure_sparkd),
         }

@@ -16,7 +16,7 @@ class ActionModule(HostAction):
         """Query the host once, and change only what differs."""
         variables, unit = self.variables, launcher.SOCKET_UNIT
         wanted, user, group = bool(variables["cluster_has_launcher"]), str(variables["spark_user"]), str(variables["spark_jobs_group"])
-        state = launcher.parse_state(self.run_read_only_command(launcher.state_query(group))[1])
+        state = launcher.parse_state(self.run_read_only_command(launcher.state_probe_command(group))[1])
         if wanted and state.members is None:
             self.run_module("ansible.builtin.group", {"name": group, "system": True})
         if command := launcher.group_membership_command(state, user, group, wanted and not variables["spark_separate_users"]):

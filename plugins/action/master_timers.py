@@ -16,7 +16,9 @@ class ActionModule(HostAction):
     def run_steps(self) -> None:
         """Query the host once, and change only what differs."""
         wanted = host_timers(self.variables["group_names"], self.variables.get)
-        state = timers.parse_state(self.run_read_only_command(timers.state_query(UNIT_DIRECTORY, self.variables["cluster_backup_dir"]))[1])
+        state = timers.parse_state(
+            self.run_read_only_command(timers.state_probe_command(UNIT_DIRECTORY, self.variables["cluster_backup_dir"]))[1]
+        )
         if not wanted and not state.installed:
             return
         obsolete = timers.obsolete_units(state, wanted)
@@ -27,7 +29,7 @@ class ActionModule(HostAction):
         self.ensure_host_files([*self._unit_file_entries(wanted), *self._heartbeat_url_file_entries(wanted), *removed])
         if self.result["paths"]:
             self._run_systemctl(["daemon-reload"])
-        for command in timers.start_commands(state, wanted):
+        for command in timers.enable_and_start_commands(state, wanted):
             self._run_systemctl(command)
 
     def _unit_file_entries(self, wanted: list[Timer]) -> list[dict[str, str]]:

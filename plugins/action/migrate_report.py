@@ -10,7 +10,7 @@ from ansible.errors import AnsibleActionFail
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_poll_history
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migrate_rules import (
     format_migration_summary,
-    measure_leaderless_time,
+    measure_longest_leader_gap,
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
@@ -24,7 +24,7 @@ class ActionModule(DocumentedAction):
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:  # noqa: ARG002
         """Display the summary and return the measurements."""
         try:
-            found = measure_leaderless_time(parse_poll_history(args["observed"].splitlines(), args["masters"]), args["workers"])
+            found = measure_longest_leader_gap(parse_poll_history(args["observed"].splitlines(), args["masters"]), args["workers"])
         except HistoryError as error:
             raise AnsibleActionFail(f"The observer's output cannot be parsed: {error}") from error
         line = make_commands_runnable(

@@ -20,7 +20,10 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.reachability import is_worker_only_host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements, probe_arguments
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import (
+    build_host_probe_arguments,
+    host_requirements,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import SystemSurvey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult
@@ -44,7 +47,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if options.pop("from_inventory", False):
             host = self._task.delegate_to or variables["inventory_hostname"]
             required = host_requirements(inventory_validation_result(variables), host)
-            arguments = probe_arguments(required)
+            arguments = build_host_probe_arguments(required)
             if required:
                 arguments["layout"] = {**required["layout"], "host": host}
         else:
@@ -53,7 +56,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             if not required:
                 result |= self._test_connection() if connect_only else self._run_probe_module(arguments, variables)
             elif security_only:
-                result |= self._probe_settings_to_compare(required, arguments, variables)
+                result |= self._probe_host_outside_run(required, arguments, variables)
             else:
                 variables = self._ensure_python_and_probe(required, arguments, variables, result)
                 if required["external"] and "facts" in result:
@@ -70,7 +73,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         self._low_level_execute_command("true", sudoable=False)
         return {}
 
-    def _probe_settings_to_compare(self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
+    def _probe_host_outside_run(self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
         """Return what other hosts must match, from a host that this run does not deploy."""
         compared = ProbeArguments(
             security=arguments["security"],
@@ -125,9 +128,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             variables["ansible_python_interpreter"] = python
         if arguments["sparkd_python"] == PYTHON_LINK:
             arguments = {**arguments, "sparkd_python": python}
-        result |= self._run_probe_module({**arguments, "storage": system.add_python_link_target(arguments["storage"], python)}, variables)
+        result |= self._run_probe_module(
+            {**arguments, "storage": system.add_python_target_to_request(arguments["storage"], python)}, variables
+        )
         if "facts" in result:
-            result["facts"]["storage"] = system.simulate_python_link(result["facts"]["storage"], python)
+            result["facts"]["storage"] = system.storage_facts_with_python_link(result["facts"]["storage"], python)
         result["ansible_facts"] = {**result.get("ansible_facts", {}), **facts}
         return variables
 

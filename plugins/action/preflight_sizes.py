@@ -18,7 +18,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
     excluded_master_facts,
-    inventory_result_with_facts,
+    latest_inventory_validation,
     probe_results_by_host,
     probed_master_facts,
 )
@@ -31,15 +31,15 @@ class ActionModule(DocumentedAction):
 
     def execute(self, _args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Return the sizes. The offers are one JSON text, because Ansible would copy a mapping for each task and host."""
-        planned = inventory_result_with_facts(variables)
+        planned = latest_inventory_validation(variables)
         facts = measured_facts(probe_results_by_host(variables))
-        workers = {host: _auto_size_request(planned, host) for host in variables["groups"].get("spark_workers", ())}
+        workers = {host: _host_auto_size_settings(planned, host) for host in variables["groups"].get("spark_workers", ())}
         hardware = {host: Capacity(facts[host]["usable_cores"], facts[host]["memory_mb"]) for host in workers if host in facts}
-        explicit = _auto_size_request(planned, variables["groups"]["spark_masters"][0])["properties"]
+        explicit = _host_auto_size_settings(planned, variables["groups"]["spark_masters"][0])["properties"]
         is_complete = facts.keys() >= planned["hosts"].keys()
         try:
             sizes = auto_size.compute_sizes(
-                workers, hardware, explicit, None if is_complete else _deployed_capacity_record(variables, facts)
+                workers, hardware, explicit, None if is_complete else _deployed_worker_capacities(variables, facts)
             )
         except ValueError as error:
             return {"failed": True, "msg": str(error)}
@@ -49,12 +49,12 @@ class ActionModule(DocumentedAction):
         return dict(SizesResult(offers=json.dumps(sizes.offers), properties=sizes.properties, record=sizes.record))
 
 
-def _auto_size_request(planned: ClusterPlan, host: str) -> AutoSizeRequest:
+def _host_auto_size_settings(planned: ClusterPlan, host: str) -> AutoSizeRequest:
     # The inventory rules have verified that spark_auto_size is true on all Spark hosts.
     return cast(AutoSizeRequest, host_requirements(planned, host)["auto_size"])
 
 
-def _deployed_capacity_record(variables: Mapping[str, Any], facts: FactsByHost) -> str | None:
+def _deployed_worker_capacities(variables: Mapping[str, Any], facts: FactsByHost) -> str | None:
     """Return the masters' record of the capacities, "" if they have none, or None for a new cluster. Raises ValueError."""
     known = {**excluded_master_facts(variables), **probed_master_facts(variables), **facts}
     layouts = [known[host]["layout"] for host in variables["groups"]["spark_masters"] if host in known]

@@ -53,14 +53,14 @@ class ActionModule(DocumentedAction):
 
 def _validate_connections(args: Mapping[str, Any], variables: Mapping[str, Any], probes: ProbesByHost) -> dict[str, Any]:
     """Return a failure if a required host is unreachable."""
-    problems = preflight_measured.probe_failure_problems(_exclude_dropped_workers(probes))
-    problems += _check_dropped_workers(args, variables, probes, switching=False)
+    problems = preflight_measured.probe_failure_problems(_exclude_unreachable_workers(probes))
+    problems += _unreachable_worker_problems(args, variables, probes, switching=False)
     return _report_problems(problems, probes)
 
 
 def _validate_hosts(args: Mapping[str, Any], variables: Mapping[str, Any], probes: ProbesByHost) -> dict[str, Any]:
     """Run all host checks, display their notes and warnings, and return the task's result."""
-    cluster = _build_probed_cluster(args, variables, probes)
+    cluster = _build_host_check_input(args, variables, probes)
     missing_choices = host_rules.check_required_user_decisions(cluster)
     if missing_choices:
         return _report_problems(missing_choices, probes)
@@ -75,7 +75,7 @@ def _validate_hosts(args: Mapping[str, Any], variables: Mapping[str, Any], probe
 
     switching = preflight_measured.changes_daemon_implementation(cluster.needs, cluster.probes)
     problems = host_rules.run_host_checks(cluster, selected)
-    problems += _check_dropped_workers(args, variables, probes, switching=switching)
+    problems += _unreachable_worker_problems(args, variables, probes, switching=switching)
     failure = _report_problems(problems, probes)
 
     verdict = host_rules.build_decisions_for_roles(cluster, selected)
@@ -84,11 +84,11 @@ def _validate_hosts(args: Mapping[str, Any], variables: Mapping[str, Any], probe
     excluded = [host for host in cluster.needs if host not in variables["ansible_play_hosts_all"]]
     # add_workers.yml validates only the new workers, and has its own message about the other hosts.
     if excluded and variables.get("ansible_limit") and "add_workers_new" not in cluster.groups and not failure:
-        display.warning(make_commands_runnable(reachability.describe_excluded_hosts(excluded)))
+        display.warning(make_commands_runnable(reachability.describe_hosts_outside_limit(excluded)))
     return {**verdict, **failure}
 
 
-def _build_probed_cluster(args: Mapping[str, Any], variables: Mapping[str, Any], probes: ProbesByHost) -> host_rules.ProbedCluster:
+def _build_host_check_input(args: Mapping[str, Any], variables: Mapping[str, Any], probes: ProbesByHost) -> host_rules.ProbedCluster:
     """Collect the input of the host checks from the task's arguments and the results of earlier tasks."""
     planned = inventory_validation_result(variables)
     needs = {host: host_requirements(planned, host) for host in planned["hosts"]}
@@ -103,7 +103,7 @@ def _build_probed_cluster(args: Mapping[str, Any], variables: Mapping[str, Any],
     )
     return host_rules.ProbedCluster(
         needs=needs,
-        probes=_exclude_dropped_workers(probes),
+        probes=_exclude_unreachable_workers(probes),
         outside_probes=probes_of_hosts_outside_run(variables),
         probed_masters=probed_master_facts(variables),
         excluded_masters=excluded_master_facts(variables),
@@ -117,11 +117,11 @@ def _build_probed_cluster(args: Mapping[str, Any], variables: Mapping[str, Any],
     )
 
 
-def _exclude_dropped_workers(probes: ProbesByHost) -> ProbesByHost:
+def _exclude_unreachable_workers(probes: ProbesByHost) -> ProbesByHost:
     return {host: probe for host, probe in probes.items() if not probe.get("dropped")}
 
 
-def _check_dropped_workers(
+def _unreachable_worker_problems(
     args: Mapping[str, Any], variables: Mapping[str, Any], probes: ProbesByHost, *, switching: bool
 ) -> list[preflight_model.Problem]:
     """If the run cannot skip the unreachable workers, return the reason and each worker's connection error."""

@@ -42,7 +42,7 @@ class ActionModule(HostAction):
             )
         extras = python_extras.parse_entries(self.variables[VARIABLE])
         for extra in extras:
-            self._install_version(extra, probe, machine)
+            self._install_python_version(extra, probe, machine)
         if self.result["changed"]:
             probe = self.run_module("spark_ha.standalone.python_environments", {"root": self.root})
         self.result["extras"] = {}
@@ -51,7 +51,7 @@ class ActionModule(HostAction):
             installation = probe["extras"].get(extra.version, {"complete": [], "linked": [], "interpreters": [], "link": ""})
             self.result["extras"][extra.version] = {**installation, "target": f"{extra.version}-{machine}"}
 
-    def _install_version(self, extra: ExtraPython, probe: Probe, machine: str) -> None:
+    def _install_python_version(self, extra: ExtraPython, probe: Probe, machine: str) -> None:
         root = f"{self.root}/{extra.version}"
         installation = probe["extras"].get(extra.version, {})
         if probe["target"] == f"{extra.version}-{machine}":
@@ -91,7 +91,7 @@ class ActionModule(HostAction):
                 ) from None
             self.host.compile_standard_library(directory, extra.version, force=not must_unpack)
             self._run_command_or_fail(runtimes.flush_to_disk_command(directory), f"flush {directory} to disk")
-        self.host.repair_python_data_paths(python, install_missing=True)
+        self.host.repair_python_ca_and_tz_paths(python, install_missing=True)
         return python
 
     def _fetch_and_unpack_archive(self, extra: ExtraPython, machine: str, directory: str) -> None:

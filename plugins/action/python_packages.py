@@ -27,7 +27,7 @@ class ActionModule(HostAction):
         self.root = self.variables["cluster_packages_dir"]
         self.extra_versions = python_extras.listed_versions(self.variables["python_extra_versions"])
         methods = {
-            "plan": self._plan_environments,
+            "plan": self._plan_and_build_environments,
             "install": self._install_all_environments,
             "activate": self._write_python_launchers,
             "select": self._select_environments_to_keep,
@@ -51,7 +51,7 @@ class ActionModule(HostAction):
         omitted = [result for result in self.task_vars["__spark_other_masters"].get("results", ()) if "locks" in result]
         return omitted + [probes[host] for host in self.variables["cluster_masters"] if host in probes]
 
-    def _plan_environments(self) -> None:
+    def _plan_and_build_environments(self) -> None:
         variables, probes = self.variables, self._environment_probes_by_host("__spark_environments")
         present = {*variables["ansible_play_hosts_all"], *self.task_vars["groups"].get("preflight_without_python", ())}
         # A driver's environment must exist on every worker, so only a run with all hosts may change or remove environments.
@@ -90,7 +90,9 @@ class ActionModule(HostAction):
             deployed = set()
             for master in masters:
                 deployed |= {version for version, extra in master["extras"].items() if extra["current"] == environment_name(previous)}
-            return python_lock.resolve_lock(wanted, targets, previous, bundle, has_new_target=not deployed.issuperset(self.extra_versions))
+            return python_lock.resolve_requirements_lock(
+                wanted, targets, previous, bundle, has_new_target=not deployed.issuperset(self.extra_versions)
+            )
         fix = make_commands_runnable("Run ansible-playbook site.yml without --limit.")
         for version in self.extra_versions:
             if previous and not python_lock.covers_python_version(previous, version):
@@ -141,11 +143,11 @@ class ActionModule(HostAction):
             ) from None
 
     def _install_all_environments(self) -> None:
-        self._install_environments(self.root, self.variables["_spark_base_python"], self.task_vars["__spark_environments"])
+        self._install_environments_for_python(self.root, self.variables["_spark_base_python"], self.task_vars["__spark_environments"])
         for version, extra in self._extra_python_states(self.task_vars["inventory_hostname"]).items():
-            self._install_environments(f"{self.root}/{version}", f"{self.root}/{version}/{python_extras.LINK}", extra)
+            self._install_environments_for_python(f"{self.root}/{version}", f"{self.root}/{version}/{python_extras.LINK}", extra)
 
-    def _install_environments(self, root: str, python: str, probe: Probe) -> None:
+    def _install_environments_for_python(self, root: str, python: str, probe: Probe) -> None:
         for name, archive in self.task_vars["__spark_packages"]["archives"][probe["target"]].items():
             if name in probe["complete"]:
                 continue
@@ -173,9 +175,9 @@ class ActionModule(HostAction):
             files.append({"path": f"{root}/{python_packages.LAUNCHER}", "content": script, "mode": "0755"})
         self.ensure_host_files(files)
         if not self._task.check_mode:
-            self._warn_about_distutils()
+            self._warn_about_missing_distutils()
 
-    def _warn_about_distutils(self) -> None:
+    def _warn_about_missing_distutils(self) -> None:
         """Warn about each Python that lacks distutils for Spark 3.5. The import is tested, because some interpreters include setuptools."""
         launchers = {version: python_extras.launcher_path(self.root, version) for version in self.extra_versions}
         default = self.task_vars["__spark_environments"]["target"].partition("-")[0]
@@ -193,11 +195,11 @@ class ActionModule(HostAction):
         probes, current = self._environment_probes_by_host("__spark_environment_users"), self.task_vars["__spark_packages"]["current"]
         services = [application_name(host) for host in probes]
         self._retain_removed_pythons_in_use(probes, services)
-        probes = {host: python_extras.merge_environments(probe, self.extra_versions) for host, probe in probes.items()}
+        probes = {host: python_extras.probe_with_extra_environments(probe, self.extra_versions) for host, probe in probes.items()}
         # Check mode has not written the launcher, so all running applications started before the change.
         probes = {host: probe if probe["current"] == current else {**probe, "activated": float("inf")} for host, probe in probes.items()}
         old = {name for probe in probes.values() for name in probe["installed"]} - {current}
-        needed = python_packages.find_needed_environments(probes, old, services)
+        needed = python_packages.find_old_environments_in_use(probes, old, services)
         for name, reason in sorted(needed.items()):
             self._warn_about_deferred_removal(name, reason)
         self.result["keep"] = [f"{self.root}/{name}" for name in (current, *needed) if name]

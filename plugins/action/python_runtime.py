@@ -40,13 +40,14 @@ class ActionModule(HostAction):
         host.update_runtime_symlink("python", python)
         host.install_packages(["tar", "gzip"])
         if python.startswith(f"{host.root}/python-") and python in host.host_survey["pythons"]:
-            host.repair_python_data_paths(python)
+            host.repair_python_ca_and_tz_paths(python)
         if self._task.check_mode and python not in host.host_survey["pythons"]:
             # Check mode has installed nothing, so the remaining tasks need a Python that the host already has.
             python = host.plan_runtime("python", wanted).expected_path
         self.result["ansible_facts"] = {"spark_ha_python": python, DISCOVERED: python}
         java_home = (
-            self.task_vars["ansible_facts"].get("spark_ha_java_home") or runtimes.plan_java_runtime(host.host_survey, wanted).expected_path
+            self.task_vars["ansible_facts"].get("spark_ha_java_home")
+            or runtimes.plan_java_installation(host.host_survey, wanted).expected_path
         )
         if java_home:
             # The `java` role normally sets this fact, but --tags may skip that role. Other roles still need the fact to write JAVA_HOME.
@@ -57,7 +58,7 @@ class ActionModule(HostAction):
 
         If there is none, install Python only if the host has files of this project that must be removed.
         """
-        python = runtimes.find_module_interpreter(host.host_survey, host.configured_interpreter())
+        python = runtimes.find_python_for_ansible_modules(host.host_survey, host.configured_interpreter())
         if not python and host.run_shell_command(" || ".join(shlex.join(["test", "-e", path]) for path in [host.root, *paths]))[0] == 0:
             installed = host.find_or_install_runtime("python", wanted)
             python = "" if self._task.check_mode else installed

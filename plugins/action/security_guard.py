@@ -27,13 +27,13 @@ class ActionModule(DocumentedAction):
 
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:  # noqa: ARG002
         """Fail with the user's choices if the host is open and the variable is not set."""
-        if self._is_cluster_secure_set(variables) or not self._is_open_cluster_host():
+        if self._is_cluster_secure_explicit(variables) or not self._is_open_cluster_host():
             return {}
         daemons = self._templar.template(variables.get("spark_daemons", "sparkd"))
         problem = Problem((), "cluster_secure", "not set", security.OPEN_CLUSTER, f"{security.suggest_open_cluster_fix(daemons)}.")
         return {"failed": True, "msg": make_commands_runnable(format_problems([problem], [], "on the hosts"))}
 
-    def _is_cluster_secure_set(self, variables: dict[str, Any]) -> bool:
+    def _is_cluster_secure_explicit(self, variables: dict[str, Any]) -> bool:
         # hostvars contains neither the roles' defaults nor a play's variables, so a play's false needs its own test.
         in_inventory = "cluster_secure" in variables["hostvars"].raw_get(variables["inventory_hostname"])
         return in_inventory or not as_bool(self._templar.template(variables.get("cluster_secure", True)))

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.pages import join_endpoint, split_endpoint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.probes import member_from_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.probes import to_service_member
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 #: Wildcard and loopback addresses. Other hosts cannot connect to these, so the server's cluster_address is used in their place.
@@ -45,7 +45,7 @@ class ActionModule(DocumentedAction):
         hosts, hostvars = list(variables["ansible_play_batch"]), variables["hostvars"]
         probes = {host: hostvars[host]["__service_state"] for host in hosts}
         states = {host: probe["units"][args["unit"]] for host, probe in probes.items()}
-        members = [member_from_probe(host, states[host], **probes[host]["assignment"]) for host in hosts]
+        members = [to_service_member(host, states[host], **probes[host]["assignment"]) for host in hosts]
         # `lost` contains the hosts of this play that have failed or become unreachable, whether in this play or in an earlier play.
         lost = set(variables["ansible_play_hosts_all"]) - set(variables["ansible_play_hosts"])
         request = plan.Request(args["service"], args["operation"], size=len(args["members"]), lost_hosts=lost, **args["request"])

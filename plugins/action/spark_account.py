@@ -27,11 +27,11 @@ class ActionModule(HostAction):
         if secure:
             self._validate_secure_settings()
         self.install_packages(PACKAGES)
-        _, output = self.run_read_only_command(host_state.account_query(user, group))
+        _, output = self.run_read_only_command(host_state.account_lookup_command(user, group))
         steps = host_state.plan_account_steps(output, account, is_ours=None)
         if "group" in steps:
             if secure:
-                self._reserve_submit_gid()
+                self._create_submit_group_if_gid_free()
             account = replace(account, gid=self._choose_account_id(account_ids.SPARK_GID))
         if "create" in steps:
             account = replace(account, uid=self._choose_account_id(account_ids.SPARK_UID))
@@ -42,10 +42,10 @@ class ActionModule(HostAction):
         if secure:
             self._ensure_secure_accounts()
 
-    def _reserve_submit_gid(self) -> None:
+    def _create_submit_group_if_gid_free(self) -> None:
         """Create the submit group if the cluster's id for it is free, before the host can allocate that id to another new group."""
         wanted = self._desired_secure_accounts()
-        _, output = self.run_read_only_command(secure_accounts.accounts_query(wanted))
+        _, output = self.run_read_only_command(secure_accounts.accounts_lookup_command(wanted))
         if secure_accounts.plan_account_steps(output, wanted).submit_group:
             gid = self._choose_account_id(account_ids.SUBMIT_GID)
             if gid:
@@ -58,7 +58,7 @@ class ActionModule(HostAction):
         number = int(verdict["account_ids"][account.variable] if verdict else self.variables[account.variable] or account.default)
         if not number:
             return 0
-        _, output = self.run_read_only_command(account_ids.id_owner_query(account, number))
+        _, output = self.run_read_only_command(account_ids.id_owner_lookup_command(account, number))
         holder = account_ids.parse_id_owner(output, number)
         if not holder:
             return number
@@ -94,7 +94,7 @@ class ActionModule(HostAction):
         """Create the masters' user and the submit group, and update the group's members."""
         variables = self.variables
         wanted = self._desired_secure_accounts()
-        _, output = self.run_read_only_command(secure_accounts.accounts_query(wanted))
+        _, output = self.run_read_only_command(secure_accounts.accounts_lookup_command(wanted))
         steps = secure_accounts.plan_account_steps(output, wanted)
         if steps.master_group:
             self.create_group(wanted.master, wanted.master_id)

@@ -21,7 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, daemon_defaults, spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_files import (
     build_file_entries,
-    shared_directories_warning,
+    exposed_job_files_warning,
     unreadable_secrets_warning,
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
@@ -61,7 +61,7 @@ class ActionModule(HostAction):
         conf_files = [self._load_conf_file_content(file) for file in spark_extras.parse_conf_files(variables["spark_conf_files"])]
         state = spark_extras.parse_state(
             self._run_command_or_fail(
-                spark_extras.state_query(
+                spark_extras.state_probe_command(
                     variables["spark_conf_dir"], spark_extras.spark_version_dirs(variables).values(), jars, variables["spark_install_root"]
                 ),
                 "Listing the extra jars and configuration files",
@@ -80,20 +80,20 @@ class ActionModule(HostAction):
         digests = {path: sha256 for path, (_, sha256) in sources.items()}
         uploads, jar_entries = spark_extras.plan_jar_changes(digests, state, () if only_new_jars else pruned)
         for path in uploads:
-            if spark_extras.is_native_engine(path):  # The library comes first, so that an interrupted run repeats both uploads.
+            if spark_extras.is_native_engine_jar(path):  # The library comes first, so that an interrupted run repeats both uploads.
                 self._upload_native_library(sources[path][0], spark_extras.native_library_path(path), state.machine)
             self._upload_file(sources[path][0], path)
         if only_new_jars:
             if uploads:
                 self.ensure_host_files(jar_entries)
             return
-        if kept := spark_extras.select_jars_to_keep(jars, state, pruned):
+        if kept := spark_extras.select_unlisted_jars_to_keep(jars, state, pruned):
             Display().warning(
                 f"A former spark_version keeps these jars while it is in spark_extra_versions: {', '.join(kept)}. "
                 "To install them on new workers too, list them in spark_extra_jars with that version in `versions`."
             )
-        self._sync_separate_users(files)
-        watched = self._existing_apache_digest_files()
+        self._sync_per_user_accounts_and_files(files)
+        watched = self._existing_settings_digest_files()
         # host_files applies the entries in order, and one entry in `files` points the spark_home link to the new Spark version.
         # List the jars first, so that they are in place before that version becomes active.
         self.ensure_host_files([*jar_entries, *files])
@@ -101,10 +101,10 @@ class ActionModule(HostAction):
             Display().warning(make_commands_runnable(daemon_defaults.RESTART))
         if uploads:
             self.result["paths"] = [*uploads, *self.result.get("paths", [])]
-        for warning in filter(None, (unreadable_secrets_warning(variables, files), shared_directories_warning(variables))):
+        for warning in filter(None, (unreadable_secrets_warning(variables, files), exposed_job_files_warning(variables))):
             Display().warning(warning)
 
-    def _existing_apache_digest_files(self) -> set[str]:
+    def _existing_settings_digest_files(self) -> set[str]:
         """Return the existing digest files of spark_defaults if the host keeps running Apache's daemons."""
         facts = host_facts(self.task_vars)
         running = facts["daemons"] if facts else {}
@@ -112,7 +112,7 @@ class ActionModule(HostAction):
             return set()
         return set(self.run_read_only_command(shlex.join(["find", *daemon_defaults.settings_digest_files(self.variables)]))[1].splitlines())
 
-    def _sync_separate_users(self, files: Sequence[Mapping[str, Any]]) -> None:
+    def _sync_per_user_accounts_and_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Create the users' accounts and private files, or withdraw them from a host that had separate users until this run."""
         facts = host_facts(self.task_vars)
         if spark_security.has_separate_users(self.variables):
@@ -120,9 +120,9 @@ class ActionModule(HostAction):
             connect = secret and f"{probe.TOKEN_VARIABLE}={settings.derive_client_token(secret)}\n"
             entry = next(entry for entry in files if entry["path"] == f"{self.variables['spark_conf_dir']}/spark-defaults.conf")
             defaults = entry.get("secret_content") or entry["content"]
-            self.run_module("spark_ha.standalone.spark_users", user_files.build_module_arguments(self.variables, defaults, connect))
+            self.run_module("spark_ha.standalone.spark_users", user_files.module_arguments_with_users(self.variables, defaults, connect))
         elif facts and facts["security"] and facts["security"]["user_files"]:
-            self.run_module("spark_ha.standalone.spark_users", user_files.base_module_arguments(self.variables))
+            self.run_module("spark_ha.standalone.spark_users", user_files.module_arguments_without_users(self.variables))
 
     def _run_command_or_fail(self, command: str, purpose: str) -> str:
         code, output = self.run_read_only_command(command)

@@ -16,7 +16,7 @@ class ActionModule(HostAction):
     def run_steps(self) -> None:
         """Validate this host's accounts, or the change as a whole."""
         if self._task.args.get("accounts"):
-            self.run_module("spark_ha.standalone.spark_users", user_files.build_module_arguments(self.variables))
+            self.run_module("spark_ha.standalone.spark_users", user_files.module_arguments_with_users(self.variables))
         else:
             self._validate_user_changes()
 
@@ -27,17 +27,19 @@ class ActionModule(HostAction):
         before = [found.get("users", "") for found in variables["__sparkd_masters"]]
         if problem := variables["__sparkd_secrets"]["problem"]:
             raise ValueError(f"{problem} No user was changed.")
-        user_changes.require_all_masters(before, after, [host for host in masters if host not in variables["ansible_play_hosts"]])
+        user_changes.require_all_masters_for_change(
+            before, after, [host for host in masters if host not in variables["ansible_play_hosts"]]
+        )
         measured = [host_facts(hostvars.raw_get(host)) for host in masters]
         pages = [facts["master"] for facts in measured if facts]
         verdict = preflight_verdict_result(self.task_vars)
         switching = verdict is not None and verdict["switch"]
-        work = user_changes.describe_lost_work(user_changes.find_revoked_users(before, after, only_removed=switching), pages)
+        work = user_changes.describe_revoked_users_work(user_changes.find_revoked_users(before, after, only_removed=switching), pages)
         if loss := f"{user_changes.describe_removal_of_all_users(before, after)} {work}".strip():
             if not (variables["accept_application_loss"] or self._task.check_mode):
                 raise ValueError(f"{loss} No user was changed. To accept the loss, run again with -e accept_application_loss=true")
             Display().warning(loss)
-        if warning := user_changes.connect_token_warning(before, after):
+        if warning := user_changes.unrevoked_connect_token_warning(before, after):
             Display().warning(warning)
         if absent := variables["cluster_absent"]:
             Display().warning(f"This run does not include {format_name_list(absent)}. Run site.yml there before a new user submits work.")

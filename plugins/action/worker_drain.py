@@ -10,7 +10,7 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.drain_rules import (
     describe_remaining_work,
-    describe_unapplied_request,
+    describe_unapplied_drain_request,
     has_only_supervised_work,
     has_running_work,
     reword_drain_error,
@@ -91,7 +91,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if "found" not in answer:
             raise NoAnswerError({**answer, "msg": reword_drain_error(str(answer.get("msg", "no answer")))})
         found: dict[str, Any] = answer["found"]
-        if why := describe_unapplied_request(found, state):
+        if why := describe_unapplied_drain_request(found, state):
             raise NoAnswerError({"msg": why, "found": found})
         return found
 

@@ -14,4 +14,6 @@ class ActionModule(HostAction):
         user = str(self.variables["zookeeper_user"])
         account = host_state.Account(user, user, "", str(self.variables["zookeeper_data_dir"]), "/usr/sbin/nologin")
         # The systemd unit sets Group=, so an existing user does not need to be added to the group.
-        self.ensure_account(account, self.run_read_only_command(host_state.account_query(user, user))[1], create_home=False, join=False)
+        self.ensure_account(
+            account, self.run_read_only_command(host_state.account_lookup_command(user, user))[1], create_home=False, join=False
+        )

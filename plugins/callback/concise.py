@@ -52,7 +52,7 @@ ERROR_FIELDS = ("msg", "stdout", "stderr", "module_stdout", "module_stderr", "ce
 UNHEALTHY = "NOT HEALTHY"
 
 
-def _use_default_when_verbose(method: Callable[..., None]) -> Callable[..., None]:
+def _locked_or_default_if_verbose(method: Callable[..., None]) -> Callable[..., None]:
     """Make an event handler run under the callback's lock. With -v, the default callback handles the event instead."""
 
     @functools.wraps(method)
@@ -99,67 +99,67 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
     def v2_playbook_on_start(self, playbook: Any) -> None:
         """Record whether the playbook is status.yml. For that playbook, only the status report is printed, unless -v is given."""
         self._report_only = Path(playbook._file_name).resolve() == STATUS_PLAYBOOK
-        atexit.register(self._end_task)  # An interrupted run sends no further event.
+        atexit.register(self._stop_timer_and_print_results)  # An interrupted run sends no further event.
         super().v2_playbook_on_start(playbook)
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_play_start(self, play: Any) -> None:
         """End the previous phase, and start to measure this one."""
-        self._end_phase()
+        self._print_play_results_and_duration()
         self._play, self._phase, self._phase_started = play, play.get_name().strip(), time.monotonic()
         self._heading = "" if self._report_only else f"PLAY [{self._phase}]"
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:  # noqa: ARG002 - Ansible's signature
         """Print the results of the previous task, and schedule the progress line of this one."""
-        self._start_task(task)
+        self._start_tracking_task(task)
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_handler_task_start(self, task: Any) -> None:
         """Treat a handler as a task."""
-        self._start_task(task)
+        self._start_tracking_task(task)
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_on_start(self, host: Any, task: Any) -> None:  # noqa: ARG002 - Ansible's signature
         """Record the host for the progress line."""
         self._running.add(host.get_name())
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_no_hosts_matched(self) -> None:
         """Print "no hosts matched" only for status.yml, which would otherwise print nothing."""
         if self._report_only:
             super().v2_playbook_on_no_hosts_matched()
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_no_hosts_remaining(self) -> None:
         """Print nothing, because the last line reports the failure."""
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_include(self, included_file: Any) -> None:
         """Omit the name of an included file."""
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_retry(self, result: Any) -> None:
         """Omit a retry, because the progress line covers a long wait."""
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_on_skipped(self, result: Any) -> None:
         """Print a skipped task only if display_skipped_hosts is set."""
         self._running.discard(result.host.get_name())
         super().v2_runner_on_skipped(result)
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_on_file_diff(self, result: Any) -> None:
         """Collect the diff of a changed result. A loop sends this event for each item."""
         if result.result.get("changed") and result.result.get("diff") and (diff := self._get_diff(result.result["diff"]).rstrip()):
             self._queue_output_line(result, "diff", f"{diff}\n", "")
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_item_on_ok(self, result: Any) -> None:
         """Collect the result of a loop item."""
         self._queue_success_message(result)
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_on_ok(self, result: Any) -> None:
         """Collect a successful result, and keep a status report for the end of the run."""
         if self._record_task_end_on_host(result):
@@ -167,7 +167,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         if result.task.action.endswith("cluster_report") and result.result.get("table_shown"):
             self._report = result.result["report"]
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_item_on_failed(self, result: Any) -> None:
         """Collect the error of a loop item."""
         if result.result.get("unreachable"):
@@ -178,7 +178,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         else:
             self._queue_error_message(result, "failed", bool(result.task.ignore_errors))
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
         """Collect an error. The verdict of an unhealthy cluster is kept for the end of the run instead."""
         for item in self._hidden_failures.pop(result.host.get_name(), []):
@@ -190,7 +190,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         else:
             self._queue_error_message(result, "failed", ignore_errors)
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_runner_on_unreachable(self, result: Any) -> None:
         """Collect the error for an unreachable host, unless the status report will list that host."""
         for item in self._hidden_failures.pop(result.host.get_name(), []):
@@ -198,10 +198,10 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         if self._record_task_end_on_host(result) and not (self._report_only and result.task.ignore_unreachable):
             self._queue_error_message(result, "unreachable", bool(result.task.ignore_unreachable))
 
-    @_use_default_when_verbose
+    @_locked_or_default_if_verbose
     def v2_playbook_on_stats(self, stats: Any) -> None:
         """Print Ansible's recap, the number of warnings and the verdict. A status report needs none of them."""
-        self._end_phase()
+        self._print_play_results_and_duration()
         if self._report_only:
             return
         super().v2_playbook_on_stats(stats)
@@ -221,7 +221,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         self._phase_ran = True
         messages = {warning.event.msg for warning in result.warnings or ()}
         if messages - self._warnings:
-            self._print_heading()
+            self._print_pending_play_heading()
         # Ansible's note that it has created its temporary directory appears on every new host, and needs no action.
         self._warnings.update(text for text in messages if not text.startswith("Module remote_tmp "))
         self._handle_warnings(result.result)
@@ -278,7 +278,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         if host not in hosts:
             hosts.append(host)
 
-    def _print_heading(self) -> None:
+    def _print_pending_play_heading(self) -> None:
         if self._heading:
             self._display.display(self._heading)
         self._heading = ""
@@ -289,34 +289,34 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
         for (name, label, text, color), hosts in pending.items():
             stderr = color == constants.COLOR_ERROR and self.get_option("display_failed_stderr")
             if name != previous:
-                self._print_heading()
+                self._print_pending_play_heading()
                 self._display.display(f"TASK [{name}]", stderr=stderr)
             previous = name
             start = label if label.endswith("]") else f"{label}: [{', '.join(sorted(hosts))}]"
             separator = "\n" if "\n" in text else " "
             self._display.display(f"{start}{separator}{text}".rstrip(), color=color or None, stderr=stderr)
 
-    def _start_task(self, task: Any) -> None:
-        self._end_task()
+    def _start_tracking_task(self, task: Any) -> None:
+        self._stop_timer_and_print_results()
         self._running.clear()
         self._names[task._uuid] = name = task.get_name().strip()
         if not self._report_only and not task.action.endswith("pause"):  # A progress line would overwrite a prompt.
-            self._schedule_progress(name, 0, PROGRESS_S)
+            self._schedule_progress_line(name, 0, PROGRESS_S)
 
-    def _end_task(self) -> None:
+    def _stop_timer_and_print_results(self) -> None:
         with self._lock:
             if self._timer:
                 self._timer.cancel()
             self._timer = None
             self._print_results()
 
-    def _end_phase(self) -> None:
-        self._end_task()
+    def _print_play_results_and_duration(self) -> None:
+        self._stop_timer_and_print_results()
         if self._phase_ran and not self._report_only:
             self._display.display(f"{time.monotonic() - self._phase_started:7.1f} s  Ended: {self._phase}")
         self._phase_ran = False
 
-    def _schedule_progress(self, name: str, passed_s: float, wait_s: float) -> None:
+    def _schedule_progress_line(self, name: str, passed_s: float, wait_s: float) -> None:
         self._timer = threading.Timer(wait_s, self._print_progress, (name, passed_s + wait_s))
         self._timer.daemon = True
         self._timer.start()
@@ -328,8 +328,8 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
                 return
             self._print_results()
             if self._running:
-                self._print_heading()
+                self._print_pending_play_heading()
                 self._display.display(f"      ...  {name}: running for {passed_s:.0f} s on {', '.join(sorted(self._running))}")
             with self._display._lock:  # Ansible holds this lock while it forks.
                 sys.stdout.flush()
-            self._schedule_progress(name, passed_s, min(passed_s, MAX_PROGRESS_S))
+            self._schedule_progress_line(name, passed_s, min(passed_s, MAX_PROGRESS_S))

@@ -93,7 +93,7 @@ def ssh_peers_json(
             {
                 **{name: peer[name] for name in ("host", "address", "port", "host_keys")},
                 "names": [name for name in dict.fromkeys([*peer["names"], peer["address"], peer["ip"]]) if name],
-                **_public_key_and_sources(variables.get(key_variable) or {}, peer["ip"]),
+                **_public_key_and_source_ips(variables.get(key_variable) or {}, peer["ip"]),
                 "master": peer["host"] in masters,
                 "in_run": peer["host"] in in_run,
                 "exposed": peer["host"] in exposed,
@@ -104,7 +104,7 @@ def ssh_peers_json(
     )
 
 
-def _public_key_and_sources(result: Mapping[str, Any], ip: str) -> dict[str, Any]:
+def _public_key_and_source_ips(result: Mapping[str, Any], ip: str) -> dict[str, Any]:
     """Return a host's public key and its source addresses. Behind NAT, ``ip`` is not among the host's own addresses."""
     sources = list(result.get("sources", ()))
     return {"key": str(result.get("public_key", "")), "sources": sorted({*sources, ip} - {""}) if sources else []}

@@ -22,7 +22,7 @@ def service_groups(hosts: Sequence[str], hostvars: Mapping[str, Any], groups: Ma
 
     For example, former_spark_workers contains the hosts that still have a worker installed but are no longer in spark_workers.
     """
-    return dict(probes.temporary_groups_by_host(_probed_units_by_host(hosts, hostvars), groups, daemons))
+    return dict(probes.temporary_ansible_groups_by_host(_probed_units_by_host(hosts, hostvars), groups, daemons))
 
 
 def service_switch(hosts: Sequence[str], hostvars: Mapping[str, Any], daemons: str) -> dict[str, Any]:
@@ -30,7 +30,7 @@ def service_switch(hosts: Sequence[str], hostvars: Mapping[str, Any], daemons: s
 
     See probes.detect_daemon_switch for the result's keys.
     """
-    return dict(probes.detect_daemon_switch(_probed_units_by_host(hosts, hostvars, "__service_state"), daemons))
+    return dict(probes.detect_implementation_switch(_probed_units_by_host(hosts, hostvars, "__service_state"), daemons))
 
 
 def service_reboot_order(hosts: Sequence[str], hostvars: Mapping[str, Any], ensemble: Sequence[str], masters: Sequence[str]) -> list[str]:
@@ -38,8 +38,8 @@ def service_reboot_order(hosts: Sequence[str], hostvars: Mapping[str, Any], ense
     survey = _probed_units_by_host([host for host in hosts if host in ensemble or host in masters], hostvars)
     members = {
         host: [
-            probes.member_from_probe(host, units[probes.ZOOKEEPER], host in ensemble),
-            probes.member_from_probe(host, units[probes.MASTER], host in masters),
+            probes.to_service_member(host, units[probes.ZOOKEEPER], host in ensemble),
+            probes.to_service_member(host, units[probes.MASTER], host in masters),
         ]
         for host, units in survey.items()
     }

@@ -69,7 +69,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             "has_backup_timer": lambda: service_definitions.BACKUP_TIMER in service_definitions.host_timers(groups, evaluate_variable),
             "timer_units": lambda: list(service_definitions.TIMER_UNITS),
             "host_units": lambda: service_definitions.host_units(groups, evaluate_variable),
-            "host_connections": lambda: _connection_test_request(
+            "host_connections": lambda: _ports_for_connection_test(
                 groups, lambda name: evaluate_variable(name) if name in variables else None
             ),
             "host_ports": lambda: {
@@ -82,7 +82,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         return [queries[terms[0]](*terms[1:])]
 
 
-def _connection_test_request(groups: Collection[str], get: service_definitions.Get) -> dict[str, Any]:
+def _ports_for_connection_test(groups: Collection[str], get: service_definitions.Get) -> dict[str, Any]:
     # Most plays never need this import, and every task loads this lookup again.
     from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
 

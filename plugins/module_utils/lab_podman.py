@@ -187,7 +187,7 @@ class Podman:
         return json.loads(self("network", "inspect", *names)) if names else []
 
 
-def check_systemd_sandbox(podman: Podman, host: str, user: str) -> None:
+def require_systemd_sandbox(podman: Podman, host: str, user: str) -> None:
     """Raise LabError unless the host's systemd can start a unit in a sandbox like those of the cluster's services."""
     settings = (f"User={user}", "ProtectSystem=strict", "PrivateTmp=true", "PrivateDevices=true", "SystemCallFilter=@system-service")
     unit = ("systemd-run", "--wait", "--collect", "--unit=sandbox-check", *(f"--property={setting}" for setting in settings))
@@ -212,7 +212,7 @@ def explain_unreachable_network(forward_rules: str) -> str:
     )
 
 
-def check_apt_repository_access(run: Runner, host: str, timeout_s: int) -> str:
+def probe_apt_repository(run: Runner, host: str, timeout_s: int) -> str:
     """Return a warning if the host cannot reach its package repository, and otherwise an empty string."""
     # Podman passes this machine's proxy variables to commands, but Ansible's ssh sessions do not have them.
     url = run(["podman", "exec", host, "env", "-i", "sh", "-c", REPOSITORY_PROBE, "sh", str(timeout_s)])[1].strip()

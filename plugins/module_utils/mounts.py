@@ -76,7 +76,7 @@ def _underlying_disks(link: Path) -> set[str]:
 
 def configured_mount_points(etc: Path) -> dict[str, str]:
     """Return the configured mount points, each with the file that configures it."""
-    found = dict.fromkeys(read_disk_record()["mounts"], DISK_RECORD)
+    found = dict.fromkeys(read_worker_disks_file()["mounts"], DISK_RECORD)
     for fields in map(str.split, read_system_file(etc / "fstab").splitlines()):
         if len(fields) > 1 and not fields[0].startswith("#") and fields[1].startswith("/"):
             found[_decode_octal_escapes(fields[1])] = str(etc / "fstab")
@@ -93,7 +93,7 @@ def find_path_file_system(real: str, mounts: Mapping[str, Mapping[str, Any]], ex
     return {"real": real, "mount": mount, **mounts[mount], "unmounted": missing, "expected_by": points.get(missing or mount, "")}
 
 
-def read_disk_record() -> dict[str, Any]:
+def read_worker_disks_file() -> dict[str, Any]:
     """Return the content of DISK_RECORD. Its lists are empty if the file is missing or invalid."""
     try:
         record = json.loads(Path(DISK_RECORD).read_bytes())
@@ -105,7 +105,7 @@ def read_disk_record() -> dict[str, Any]:
 def directories_on_missing_disks(etc: Path = Path("/etc"), mountinfo: Path = Path("/proc/self/mountinfo")) -> dict[str, str]:
     """Map each directory of the worker whose disk is not mounted to the empty mount point."""
     paths, mounts, expected = (
-        [entry["path"] for entry in read_disk_record()["directories"]],
+        [entry["path"] for entry in read_worker_disks_file()["directories"]],
         mounted_file_systems(mountinfo),
         configured_mount_points(etc),
     )

@@ -114,7 +114,7 @@ class History:
             (sample for samples in self.samples.values() for sample in samples if sample.is_alive), key=lambda sample: sample.begin
         )
 
-    def slice_from_time(self, at: float) -> History:
+    def history_since(self, at: float) -> History:
         """Return a History with only the samples that began at or after `at`."""
         return History(
             {name: [sample for sample in samples if sample.begin >= at] for name, samples in self.samples.items()},
@@ -228,7 +228,7 @@ def parse_test_application_log(lines: Iterable[str]) -> Load:
     """Parse the test application's file. Raises HistoryError."""
     load = Load()
 
-    def apply_log_entry(entry: dict[str, Any]) -> None:
+    def record_application_event(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "registered":
             load.app, load.registered_s = str(entry["app"]), float(entry["seconds"])
@@ -242,7 +242,7 @@ def parse_test_application_log(lines: Iterable[str]) -> Load:
             job = Job(float(entry["begin"]), float(entry["end"]), entry["ok"] is True, entry["error"], executors, again, fetches)
             load.jobs.append(job)
 
-    convert_json_lines(apply_log_entry, lines, "load's file")
+    convert_json_lines(record_application_event, lines, "load's file")
     return load
 
 

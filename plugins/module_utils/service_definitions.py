@@ -81,7 +81,7 @@ def _always_true(_get: Get) -> bool:
     return True
 
 
-def _build_health_check(kind: str, port: str) -> Callable[[Get], dict[str, Any]]:
+def _make_health_options_builder(kind: str, port: str) -> Callable[[Get], dict[str, Any]]:
     """Return a health probe of the host's address. The kind "port" only opens a TCP connection."""
     return lambda get: {"kind": kind, "address": get("cluster_address"), "port": get(port)}
 
@@ -139,7 +139,9 @@ MASTER = Service(
         Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus", sources="spark"),
         Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled", sources="spark"),
     ),
-    health=lambda get: _build_health_check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
+    health=lambda get: (
+        _make_health_options_builder("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")}
+    ),
     stop_order=50,
     elected=True,
     conf_files={"latchkeeper.json": "the variables of the spark_master role"},
@@ -155,7 +157,7 @@ WORKER = Service(
         Port("spark_worker_port", "the worker", "Apache masters and the executors of Apache workers; none with sparkd"),
         Port("spark_worker_webui_port", "the worker's web UI", "masters, browsers and Prometheus", sources="masters"),
     ),
-    health=_build_health_check("worker", "spark_worker_webui_port"),
+    health=_make_health_options_builder("worker", "spark_worker_webui_port"),
     stop_order=30,
 )
 #: The services that need only a generic health check. Apache's Worker runs the shuffle service in its own process.
@@ -199,7 +201,7 @@ AUXILIARY = (
                 sources="masters",
             )
         ],
-        health=_build_health_check("port", "spark_history_port"),
+        health=_make_health_options_builder("port", "spark_history_port"),
         stop_order=20,
         heap="spark_history_memory",
         restart_effect="The history server is unavailable during a restart.",

@@ -66,7 +66,7 @@ def has_trusted_owner(status: os.stat_result) -> bool:
     return status.st_uid in (0, os.geteuid())
 
 
-def require_trusted_link(link: Path, target: str, uid: int) -> None:
+def require_root_owned_symlink(link: Path, target: str, uid: int) -> None:
     """Raise UntrustedError if root would follow another user's symlink."""
     if os.geteuid() == 0 and uid != 0:
         fix = f"If the link is correct, run chown -h root {link}. Otherwise remove it."
@@ -104,7 +104,7 @@ def open_directory(path: Path, create: bool = False, create_targets: bool = Fals
                 reached, parent = reached / name, entry
                 continue
             target, links = os.readlink("", dir_fd=entry), links + 1
-            require_trusted_link(reached / name, target, found.st_uid)
+            require_root_owned_symlink(reached / name, target, found.st_uid)
             if links > _MAX_LINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP))
             pending[:0] = [(part, create_targets) for part in Path(target).parts]

@@ -303,7 +303,7 @@ def query_unit_states(names: list[str], timeout_s: float) -> dict[str, dict[str,
     return parse_units(done.stdout)
 
 
-def check_event_logging(mark: str, defaults: str, timeout_s: float) -> dict[str, bool] | None:
+def probe_event_log_state(mark: str, defaults: str, timeout_s: float) -> dict[str, bool] | None:
     """Return whether the event log directory is mounted (``here``) and whether event logging is enabled (``on``).
 
     Return None if spark-defaults.conf disables event logging. Also return None if this user may not read that file, which is
@@ -341,7 +341,7 @@ def java_version(home: str) -> str:
     return found[1] if found else ""
 
 
-def verification_problems(record: str) -> list[str]:
+def read_last_verification_problems(record: str) -> list[str]:
     """Return the problems that the last verification of this host found."""
     try:
         return list(json.loads(Path(record).read_text(encoding="utf-8"))["problems"])
@@ -388,7 +388,7 @@ def inspect_installation(params: dict[str, Any]) -> dict[str, Any]:
         "python": python_version(params["python"], params["timeout_s"]).rpartition(".")[0] if params["python"] else "",
         "extra_pythons": {version: python_version(path, params["timeout_s"]) for version, path in params["extra_pythons"].items()},
         "java": java_version(params["java_home"]) if params["java_home"] else "",
-        "verification": verification_problems(RECORD) if params["python"] else [],
+        "verification": read_last_verification_problems(RECORD) if params["python"] else [],
         "deployment": record_file.read_record(),
         "missing_disks": sorted(set(directories_on_missing_disks().values())) if params["worker_port"] else [],
         "stale_archive": bool(params["spark_home"]) and class_archive.is_archive_stale(params["spark_home"]),
@@ -441,7 +441,7 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "unrotated": security_probe.find_unrotated_secrets(time.time()),
         "shared_secrets": security_probe.find_unrotated_secrets(time.time(), security_probe.SHARED_SECRETS_FILE),
         **find_pending_restarts(responses["units"]),
-        "event_log": check_event_logging(params["event_log_mark"], params["spark_defaults"], timeout_s)
+        "event_log": probe_event_log_state(params["event_log_mark"], params["spark_defaults"], timeout_s)
         if params["event_log_mark"]
         else None,
     }

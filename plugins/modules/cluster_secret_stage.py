@@ -98,7 +98,7 @@ def main() -> None:
     params = module.params
     deadline = time.monotonic() + params["timeout"]
     while True:
-        obstacles = secret_rotation.describe_stage_blockers(
+        obstacles = secret_rotation.describe_rotation_blockers(
             fetch_rotation_reports(params["masters"]), params["version"], Stage[params["stage"]]
         )
         if not obstacles:

@@ -156,7 +156,7 @@ class KeptPaths:
                     yield from self.select_removable_paths(entry)
 
 
-def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
+def remove_paths_recursively(targets: list[Path], check_mode: bool) -> list[Path]:
     """Remove paths recursively. Return the paths that changed, or would change in check mode."""
     removed = []
     for path in targets:
@@ -198,7 +198,7 @@ def remove_installed_paths(
     for installation in installations:
         if installation in targets and not installation.is_symlink() and not check_mode:
             mark_incomplete(installation)
-    removed = remove_targets(targets, check_mode)
+    removed = remove_paths_recursively(targets, check_mode)
     for directory in map(Path, emptied):
         if directory not in kept.directories and remove_if_empty(directory, targets, check_mode):
             removed.append(directory)

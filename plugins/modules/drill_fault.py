@@ -243,8 +243,8 @@ def roll_back_fault(store: Store, timer: Timer, fault: str, by: str) -> bool:
 def inject_fault(module: AnsibleModule, store: Store, timer: Timer) -> None:
     """Start the timer that will roll back the fault, then inject the fault."""
     want = module.params
-    fault = rollback.validate_name("name", want["name"])
-    drill = rollback.validate_name("drill", want["drill"])
+    fault = rollback.validate_fault_or_drill_name("name", want["name"])
+    drill = rollback.validate_fault_or_drill_name("drill", want["drill"])
     commands, undo_commands = (rollback.validate_commands(what, want[what]) for what in ("inject", "undo"))
     after_s = rollback.validate_timer_delay(want["after_s"])
     if not commands:
@@ -262,7 +262,7 @@ def inject_fault(module: AnsibleModule, store: Store, timer: Timer) -> None:
         timer.start_rollback_timer(fault, drill, script, after_s)
         store.append_to_journal("armed", fault=fault, drill=drill, after_s=after_s, timer=want["timer"])
     except (FaultError, OSError) as error:
-        discard_rollback(store, timer, fault)
+        remove_rollback_timer_and_script(store, timer, fault)
         raise FaultError(f"the rollback of the fault {fault} could not be armed, so no fault was injected: {error}") from None
     try:
         for command in commands:
@@ -281,7 +281,7 @@ def inject_fault(module: AnsibleModule, store: Store, timer: Timer) -> None:
     module.exit_json(changed=True, pid=int(pid or 0), at=at, took_s=took_s, hit=NOT_HERE not in output)
 
 
-def discard_rollback(store: Store, timer: Timer, fault: str) -> None:
+def remove_rollback_timer_and_script(store: Store, timer: Timer, fault: str) -> None:
     """Remove the timer and the rollback script of a fault that was never injected."""
     call_ignoring_errors(lambda: timer.cancel_rollback_timer(fault, store.script_path(fault)))
     store.script_path(fault).unlink(missing_ok=True)
@@ -289,7 +289,7 @@ def discard_rollback(store: Store, timer: Timer, fault: str) -> None:
 
 def roll_back_requested_fault(module: AnsibleModule, store: Store, timer: Timer) -> None:
     """Roll back one fault. Succeed if it was already rolled back, and fail if it was never injected."""
-    fault = rollback.validate_name("name", module.params["name"])
+    fault = rollback.validate_fault_or_drill_name("name", module.params["name"])
     there = store.verify_directory_if_present()
     # The drill measures recovery from this time. Read the clock before the rollback, so that the recovery includes the unit's startup.
     begin = time.time()

@@ -303,14 +303,14 @@ class Wait:
         self.seen = wait_conditions.Seen(begin)
         self.observer = Follower(self.directory / "observer.jsonl")
         # Read the existing polls only to collect the names of the masters. These polls predate the wait, so they cannot satisfy it.
-        self.seen.apply_observer_lines(read_last_lines(self.observer.path, TAIL))
+        self.seen.record_latest_polls(read_last_lines(self.observer.path, TAIL))
         self.load = Follower(self.directory / f"{'load' if want['until'] == 'jobs' else 'submissions'}.jsonl")
         self.done = 0
 
-    def poll_unmet_condition(self) -> str:
+    def poll_and_describe_unmet_condition(self) -> str:
         """Read new lines, and return why the condition is not met, or an empty string."""
         want = self.want
-        self.seen.apply_observer_lines(self.observer.read_new_lines())
+        self.seen.record_latest_polls(self.observer.read_new_lines())
         if want["until"] == "ready":
             return check_test_load_ready(self.directory, want["load"], want["acknowledged"], self.begin)
         if want["until"] == "moved":
@@ -363,7 +363,7 @@ def main() -> None:
     wait = Wait(want, begin)
     while True:
         try:
-            missing = wait.poll_unmet_condition()
+            missing = wait.poll_and_describe_unmet_condition()
         except (HistoryError, OSError) as error:
             missing = str(error)
         now = time.monotonic()

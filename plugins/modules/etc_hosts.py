@@ -15,7 +15,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import boot_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import (
     Entry,
-    entries_from_peers,
+    build_entries_and_own_names,
     find_conflicting_lines,
     render_hosts_file,
 )
@@ -150,7 +150,7 @@ def main() -> None:
     path = Path(os.path.realpath(params["path"]))  # A symlink must be preserved.
     own_names, at_boot = params["own_names"], params["restore_at_boot"]
     if params["peers_json"]:
-        entries, own_names = entries_from_peers(json.loads(params["peers_json"]), params["me"], own_names)
+        entries, own_names = build_entries_and_own_names(json.loads(params["peers_json"]), params["me"], own_names)
     else:
         entries = [Entry(item["ip"] or None, tuple(dict.fromkeys(item["names"]))) for item in params["entries"] or []]
     before = after = ""

@@ -78,7 +78,9 @@ removable_homes:
 """
 
 
-def claim_paths(host: Host, request: Mapping[str, Any], check: bool, systemctl: takeover.Run = takeover.run_command) -> dict[str, Any]:
+def take_ownership_of_paths(
+    host: Host, request: Mapping[str, Any], check: bool, systemctl: takeover.Run = takeover.run_command
+) -> dict[str, Any]:
     """Record the requested paths as owned by this project. Raises TakeoverError, OSError.
 
     If `request["replace"]` is set, first move other software's files at those paths to a backup directory.
@@ -126,7 +128,7 @@ def main() -> None:
     wanted, request = module.params["state"], module.params["request"]
     try:
         if wanted == "claimed":
-            result = claim_paths(Host(), request, module.check_mode)
+            result = take_ownership_of_paths(Host(), request, module.check_mode)
         elif wanted == "surveyed":
             result = list_owned_and_foreign_items(Host(), request)
         else:

@@ -17,11 +17,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman imp
     LABEL_SPEC,
     LabError,
     Podman,
-    check_apt_repository_access,
-    check_systemd_sandbox,
     container_runtime_args,
     digest_build_inputs,
     parse_volume_sources,
+    probe_apt_repository,
+    require_systemd_sandbox,
     select_container_action,
     ulimit_args,
 )
@@ -254,8 +254,8 @@ def main() -> None:
         if module.check_mode and changed:
             module.exit_json(changed=True, reason=reason, host_key="")
         wait_for_boot(module)
-        check_systemd_sandbox(podman, p["name"], p["user"])
-        if warning := check_apt_repository_access(module.run_command, p["name"], max(5, p["timeout"] // 10)):
+        require_systemd_sandbox(podman, p["name"], p["user"])
+        if warning := probe_apt_repository(module.run_command, p["name"], max(5, p["timeout"] // 10)):
             module.warn(redact_urls(warning))
         code, out, err = module.run_command(
             ["podman", "exec", "--interactive", p["name"], "sh", "-c", AUTHORIZE, "sh", p["user"]], data=p["authorized_key"]

@@ -57,7 +57,7 @@ removed:
 """
 
 
-def remove_obsolete_networks(module: AnsibleModule, podman: Podman, wanted: bool) -> list[str]:
+def remove_lab_or_conflicting_networks(module: AnsibleModule, podman: Podman, wanted: bool) -> list[str]:
     """Remove leftover networks and bridges that conflict with this lab's subnet, and return their names.
 
     If `wanted` is false, remove this lab's containers and network instead. Check mode removes nothing.
@@ -120,7 +120,7 @@ def main() -> None:
                 ipaddress.ip_network(p["subnet"])
             except ValueError as error:
                 raise LabError(f"lab_subnet={p['subnet']}: {error}. Use a subnet such as 192.168.88.0/24") from error
-        removed = remove_obsolete_networks(module, podman, wanted)
+        removed = remove_lab_or_conflicting_networks(module, podman, wanted)
         changed = bool(removed)
         if wanted and not podman.try_command("network", "exists", p["name"]):
             changed = True

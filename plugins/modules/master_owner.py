@@ -87,7 +87,7 @@ def main() -> None:
         reowned = (
             bool(recovery) and source.user != target.user and master_state.change_file_owners(recovery, source, target, module.check_mode)
         )
-        removed = not to_secure and master_state.remove_secure_layout(secure, opened, module.check_mode)
+        removed = not to_secure and master_state.remove_secure_master_directories(secure, opened, module.check_mode)
     except master_state.TransferError as error:
         module.fail_json(msg=str(error))
     except OSError as error:

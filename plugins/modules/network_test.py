@@ -48,7 +48,7 @@ EXAMPLES = r"""
 """
 
 
-def run(step: str, work: dict[str, Any]) -> dict[str, Any]:
+def run_network_test_step(step: str, work: dict[str, Any]) -> dict[str, Any]:
     """Return a step's measurements. Raises OSError."""
     ip = work["ip"]
     if step == "listen":
@@ -57,7 +57,7 @@ def run(step: str, work: dict[str, Any]) -> dict[str, Any]:
         return {
             "closed": [port for port in work["ports"] if errors.get(f"{ip}:{port}") == "refused"],
             "firewall": network_probe.detect_firewall(ip),
-            "is_local": ip.startswith("127.") or network_probe.can_bind(ip),
+            "is_local": ip.startswith("127.") or network_probe.is_own_non_loopback_address(ip),
         }
     if step == "connect":
         return {"errors": network_probe.probe_tcp_endpoints(work["connect"])}
@@ -91,7 +91,7 @@ def main() -> None:
         }
     )
     try:
-        module.exit_json(changed=False, measured=run(module.params["step"], module.params["work"]))
+        module.exit_json(changed=False, measured=run_network_test_step(module.params["step"], module.params["work"]))
     except OSError as error:
         module.fail_json(msg=f"The network test cannot run on this host: {error}. Fix the cause, or set preflight_network_test: false.")
 

@@ -17,7 +17,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import INTERPRETER_PREFIX, LINK, RETIRED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import LAUNCHER, LOCK, NAME, PREFIX
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER, installed_checksum
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER, unpacked_archive_checksum
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import find_processes_using_versions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 
@@ -141,18 +141,18 @@ def query_active_workloads(endpoint: str) -> dict[str, Any]:
     }
 
 
-def describe_interpreter(module: AnsibleModule, python: str, *, must_run: bool) -> str:
+def query_interpreter_target_and_path(module: AnsibleModule, python: str, *, must_run: bool) -> str:
     """Return the output of DESCRIBE, or an empty string if the interpreter is missing."""
     if not python or not shutil.which(python):
         return ""
     return str(module.run_command([python, "-I", "-c", DESCRIBE], check_rc=must_run)[1].strip())
 
 
-def describe_environments(module: AnsibleModule, root: Path, interpreter: str) -> dict[str, Any]:
+def collect_environment_state(module: AnsibleModule, root: Path, interpreter: str) -> dict[str, Any]:
     """Return the state of one interpreter's launcher and environments. `interpreter` is the output of DESCRIBE."""
     target, _, executable = interpreter.partition(" ")
     installed = {mark.parent.name: mark.stat().st_mtime for mark in sorted(root.glob(f"{PREFIX}*/{MARKER}"))}
-    intact = [name for name in installed if installed_checksum(root / name)]
+    intact = [name for name in installed if unpacked_archive_checksum(root / name)]
     launcher = root / LAUNCHER
     return {
         "target": target,
@@ -182,13 +182,13 @@ def unused_interpreters(root: Path, names: list[str], proc: Path = Path("/proc")
     return unused
 
 
-def describe_extra_python(module: AnsibleModule, root: Path) -> dict[str, Any]:
+def collect_extra_python_state(module: AnsibleModule, root: Path) -> dict[str, Any]:
     """Return the state of one of python_extra_versions."""
     link = root / LINK
     interpreters = sorted(path.name for path in root.glob(f"{INTERPRETER_PREFIX}*"))
     return {
         # A broken interpreter must not prevent its own replacement.
-        **describe_environments(module, root, describe_interpreter(module, str(link), must_run=False)),
+        **collect_environment_state(module, root, query_interpreter_target_and_path(module, str(link), must_run=False)),
         "link": str(link.readlink()) if link.is_symlink() else "",
         "interpreters": interpreters,
         "unused_interpreters": unused_interpreters(root, interpreters),
@@ -203,15 +203,15 @@ def describe_extra_python(module: AnsibleModule, root: Path) -> dict[str, Any]:
 def finalize_and_report_environments(module: AnsibleModule) -> dict[str, Any]:
     """Return the module result. Raises OSError."""
     root = Path(module.params["root"])
-    interpreter = describe_interpreter(module, module.params["python"], must_run=True)
+    interpreter = query_interpreter_target_and_path(module, module.params["python"], must_run=True)
     changed = bool(module.params["finish"]) and not module.check_mode
     if changed:
         finalize_virtual_environment(module, root / module.params["finish"], interpreter)
     return {
         "changed": changed,
-        **describe_environments(module, root, interpreter),
+        **collect_environment_state(module, root, interpreter),
         **query_active_workloads(module.params["master_page"]),
-        "extras": {path.name: describe_extra_python(module, path) for path in sorted(root.glob("3.[0-9][0-9]"))},
+        "extras": {path.name: collect_extra_python_state(module, path) for path in sorted(root.glob("3.[0-9][0-9]"))},
     }
 
 

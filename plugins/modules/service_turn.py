@@ -277,7 +277,7 @@ def desired_state(params: dict[str, Any]) -> Wish:
     return Wish(params["state"], enabled, params["only_if_stopped"])
 
 
-def validate_unit(module: AnsibleModule, service: Service, unit: Unit, plan: Plan) -> None:
+def require_unit_is_controllable(module: AnsibleModule, service: Service, unit: Unit, plan: Plan) -> None:
     """Fail if the unit belongs to other software. Raises UnitError if the unit must run but is masked or missing."""
     # Never change a unit of the same name that other software installed. start.yml, stop.yml and restart.yml rely on this test, because
     # they run no preflight checks. Skip it in check mode: a real run of site.yml would have replaced the unit before this point.
@@ -309,7 +309,7 @@ def files_to_remove(params: dict[str, Any]) -> list[Path]:
 
 def apply_plan_and_wait(service: Service, unit: Unit, plan: Plan, files: list[Path], wait: str) -> str:
     """Apply the plan and delete the files. After a start, wait for the service and return the description of its health."""
-    service.apply_plan(plan, unit.invocation if unit.is_running else "")
+    service.run_planned_systemctl_commands(plan, unit.invocation if unit.is_running else "")
     if files:
         service.remove_unit(files)
     return service.wait_until_ready(wait) if plan.action in ("start", "restart") else ""
@@ -327,7 +327,7 @@ def apply_desired_state(module: AnsibleModule, service: Service) -> dict[str, An
     started = time.monotonic()
     unit = service.read_unit_state()
     plan = plan_unit_action(unit, service.find_restart_reason(unit), desired_state(module.params))
-    validate_unit(module, service, unit, plan)
+    require_unit_is_controllable(module, service, unit, plan)
     before = Health(False, "")
     if plan.action in ("restart", "stop") and unit.is_running and service.check:
         before = require_safe_to_stop(module, service, unit)

@@ -31,9 +31,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
     write_zookeeper_tar,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import (
-    download,
+    download_requirements,
     fetch_setuptools_wheel,
-    prepare_build_environment,
+    unpack_setuptools_for_build,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
@@ -138,13 +138,13 @@ def download_pyspark_with_pip(version: str, checksum: Checksum | None, folder: P
     options = ["--no-deps", "--no-binary=pyspark", "--require-hashes"]
     # pip runs the package's setup.py to read the metadata, which needs setuptools.
     try:
-        environment = prepare_build_environment(fetch_setuptools_wheel(cache), folder)
+        environment = unpack_setuptools_for_build(fetch_setuptools_wheel(cache), folder)
         options.append("--no-build-isolation")
     except ArtifactError:
         # The pinned setuptools wheel is unavailable. Try the installed setuptools; if that is unsuitable, pip reports the error below.
         environment = {}
     requirement = f"pyspark=={version} --hash=sha256:{checksum.digest}"
-    found = download(f"pyspark=={version} ({checksum})", requirement, options, folder, environment, timeout=None)
+    found = download_requirements(f"pyspark=={version} ({checksum})", requirement, options, folder, environment, timeout=None)
     verify_file(found[0], checksum, f"pyspark=={version} from pip")
     return found[0], f"pyspark=={version} {checksum}"
 
@@ -217,7 +217,7 @@ def copy_archive_from_bundle(params: dict[str, Any], dest: Path, accepted: str) 
     return bundle.digests[name], facts
 
 
-def describe_archive(path: Path, sha256: str) -> dict[str, str]:
+def archive_result_fields(path: Path, sha256: str) -> dict[str, str]:
     """Return the description of an archive that the install tasks need."""
     return {"name": path.name, "path": str(path), "sha256": sha256}
 
@@ -274,7 +274,12 @@ def prepare_spark_archives(params: dict[str, Any], check_mode: bool) -> dict[str
             write_cache_record(small, *of_zookeeper)
             changed = True
     versions = {key: value for key, value in facts.items() if key.endswith("_version") or key == "origin"}
-    return {"changed": changed, "spark": describe_archive(spark, sha256), "zookeeper": describe_archive(small, of_zookeeper[0]), **versions}
+    return {
+        "changed": changed,
+        "spark": archive_result_fields(spark, sha256),
+        "zookeeper": archive_result_fields(small, of_zookeeper[0]),
+        **versions,
+    }
 
 
 def main() -> None:

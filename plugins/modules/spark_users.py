@@ -109,7 +109,7 @@ def main() -> None:
     try:
         accounts = [job_accounts.Account(**entry) for entry in given["accounts"]]
         accounts = job_accounts.select_usable_accounts(host, accounts, given["daemons"], given["required"])
-        commands = job_accounts.account_lock_commands(host, given["retired"])
+        commands = job_accounts.removed_user_lock_commands(host, given["retired"])
         commands += [
             command
             for account in accounts

@@ -52,7 +52,7 @@ EXAMPLES = r"""
 """
 
 
-def install(module: AnsibleModule) -> dict[str, Any]:
+def install_and_activate_sparkd(module: AnsibleModule) -> dict[str, Any]:
     """Return the module result. Raises PlanError, UnpackError, OSError."""
     dest, home = Path(module.params["dest"]), module.params["home"]
     result = install_archive({**module.params, "strip_components": 0}, module.check_mode)
@@ -79,7 +79,7 @@ def main() -> None:
     source = {"sha256": {"type": "str", "required": True}, "candidates": {"type": "list", "elements": "path", "required": True}}
     module = AnsibleModule(argument_spec={"dest": path, "home": path, "python": path, **source}, supports_check_mode=True)
     try:
-        module.exit_json(**install(module))
+        module.exit_json(**install_and_activate_sparkd(module))
     except (PlanError, UnpackError, OSError) as error:
         module.fail_json(msg=f"sparkd could not be installed in {module.params['dest']}: {error}")
 

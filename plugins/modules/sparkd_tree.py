@@ -31,8 +31,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import (
     fetch_setuptools_wheel,
     fetch_target_wheels,
-    prepare_build_environment,
     run_pip,
+    unpack_setuptools_for_build,
 )
 
 DOCUMENTATION = r"""
@@ -106,7 +106,7 @@ def build_sparkd_wheel(source: dict[str, bytes], cache: Path, bundle: str = "") 
             path.write_bytes(content)
         dest = Path(scratch, "dist")
         options = ["--no-deps", "--no-index", "--no-build-isolation", f"--wheel-dir={dest}"]
-        environment = prepare_build_environment(fetch_setuptools_wheel(cache, bundle), Path(scratch))
+        environment = unpack_setuptools_for_build(fetch_setuptools_wheel(cache, bundle), Path(scratch))
         # A fixed timestamp makes the wheel reproducible. This is the earliest time that the zip format supports.
         environment["SOURCE_DATE_EPOCH"] = "315532800"
         run_pip(

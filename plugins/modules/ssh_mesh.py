@@ -17,7 +17,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import (
     explain_ssh_failure,
-    mark_shared_keys_exposed,
+    mark_peers_sharing_exposed_key,
     parse_peers,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import (
@@ -156,7 +156,9 @@ def verify_pending_logins(module: AnsibleModule, account: pwd.struct_passwd) -> 
     marker = Path(account.pw_dir, ".ssh", logins.MARKER)
     with switch_effective_user(account):
         text = read_user_file(marker)
-        peers = mark_shared_keys_exposed(parse_peers(module.params["peers_json"]), read_user_file(marker.with_name("authorized_keys")))
+        peers = mark_peers_sharing_exposed_key(
+            parse_peers(module.params["peers_json"]), read_user_file(marker.with_name("authorized_keys"))
+        )
     if not text and not module.params["force"]:
         return [], []
     pending = logins.parse_pending_logins(text, peers)

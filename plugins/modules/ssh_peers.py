@@ -119,9 +119,11 @@ def main() -> None:
     try:
         with switch_effective_user(owner):
             before = {file: read_user_file(folder / file) for file in FILES}
-            peers = ssh_files.mark_shared_keys_exposed(peers, before["authorized_keys"])
+            peers = ssh_files.mark_peers_sharing_exposed_key(peers, before["authorized_keys"])
             after = {
-                "authorized_keys": ssh_files.render_authorized_keys(before["authorized_keys"], ssh_files.accepted_peers(peers, me)),
+                "authorized_keys": ssh_files.render_authorized_keys(
+                    before["authorized_keys"], ssh_files.peers_with_accepted_keys(peers, me)
+                ),
                 "known_hosts": ssh_files.render_known_hosts(before["known_hosts"], peers, me),
                 "config": ssh_files.render_client_config(before["config"], peers),
             }
@@ -153,7 +155,7 @@ def exit_with_peer_report(module: AnsibleModule, peers: list[ssh_files.Peer], te
     if module.params["require_master"] and logins.is_isolated_from_masters(peers, unknown):
         module.fail_json(msg=logins.describe_missing_key_exchange(unknown, me), **result)
     unauthorized = logins.peers_without_key_exchange(
-        ssh_files.accepted_peers(peers, me), ssh_files.hosts_in_managed_block(texts["authorized_keys"])
+        ssh_files.peers_with_accepted_keys(peers, me), ssh_files.hosts_in_managed_block(texts["authorized_keys"])
     )
     unknown = list(dict.fromkeys([*unknown, *unauthorized]))
     module.exit_json(notice=logins.describe_missing_key_exchange(unknown) if unknown else "", **result)

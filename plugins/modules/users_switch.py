@@ -42,7 +42,7 @@ START_UP = """.ssh/authorized_keys .ssh/authorized_keys2 .ssh/config .ssh/enviro
 ROUNDS = 20
 
 
-def account_problems(owner: pwd.struct_passwd, root: Path = Path("/")) -> list[str]:
+def account_switch_blockers(owner: pwd.struct_passwd, root: Path = Path("/")) -> list[str]:
     """Return why code of earlier jobs could survive the switch."""
     name, spool, problems = owner.pw_name, root / "var/spool", []
     login = root / "proc/self/loginuid"  # Unlike sudo, su does not record its caller in the environment.
@@ -83,7 +83,7 @@ def kill_user_processes(uid: int) -> bool:
     return os.waitpid(pid, os.WUNTRACED)[1] == 0
 
 
-def reset_account(owner: pwd.struct_passwd, skeleton: Path = Path("/etc/skel")) -> str:
+def kill_processes_and_reset_dotfiles(owner: pwd.struct_passwd, skeleton: Path = Path("/etc/skel")) -> str:
     """Kill an account's processes and replace its start-up files. Return the directory with the old files, or "". Raises OSError."""
     home, saved = Path(owner.pw_dir), ""
     for number in range(ROUNDS):  # Until the keys are gone, a process on another host can log in again.
@@ -108,14 +108,14 @@ def main() -> None:
     name, owner = module.params["user"], None
     with contextlib.suppress(KeyError):
         owner = pwd.getpwnam(name)
-    problems = [*(account_problems(owner) if owner else ()), *warehouse_problems(module.params["warehouse"])]
+    problems = [*(account_switch_blockers(owner) if owner else ()), *warehouse_problems(module.params["warehouse"])]
     if owner and not problems and not module.check_mode:
         try:
-            if saved := reset_account(owner):
+            if saved := kill_processes_and_reset_dotfiles(owner):
                 module.warn(f"The start-up files of {name} (spark_user) were moved to {saved}. Review them before you restore any.")
         except OSError as error:
             module.fail_json(msg=f"Cannot reset the account {name} (spark_user): {error}. Repair the account, and run site.yml again.")
-        problems = account_problems(owner)  # A process may have added a crontab before it was killed.
+        problems = account_switch_blockers(owner)  # A process may have added a crontab before it was killed.
     if problems:
         module.fail_json(msg="\n".join(problems))
     module.exit_json(changed=bool(owner))

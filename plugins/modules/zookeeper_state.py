@@ -17,7 +17,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.fourletter import tls_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.fourletter import find_client_tls_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import (
     describe_stale_listen_address,
     resolve_ipv4_addresses,
@@ -198,7 +198,7 @@ def presents_expired_certificate(line: str) -> bool:
 
     The client port does not show the expiry, because it reads the renewed file for each connection.
     """
-    if not line or not (files := tls_files()):
+    if not line or not (files := find_client_tls_files()):
         return False
     host, _, election = line.split(":")[:3]
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -231,7 +231,7 @@ def is_unit_file_managed(unit_file: str) -> bool:
     return bool(unit_file) and STAMP in read_text_or_empty(Path(unit_file))
 
 
-def find_removed_servers(lines: Iterable[str], members: list[str]) -> list[str]:
+def find_running_removed_servers(lines: Iterable[str], members: list[str]) -> list[str]:
     """Return the hosts of the zoo.cfg server entries that are no longer in the inventory, but still accept connections."""
     if not members:
         return []
@@ -303,7 +303,7 @@ def collect_server_state(params: dict[str, Any]) -> dict[str, Any]:
         "moved": describe_stale_listen_address(int(states.get("MainPID") or 0), params["name"]) if running and params["name"] else "",
         "expired": running and has_missed_certificate_renewal(params["unit"], servers.get(myid, "")),
         "servers": {str(number): line for number, line in servers.items()},
-        "strangers": find_removed_servers(servers.values(), params["addresses"]),
+        "strangers": find_running_removed_servers(servers.values(), params["addresses"]),
     }
 
 

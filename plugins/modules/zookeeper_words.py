@@ -72,7 +72,7 @@ TLS_HANDSHAKE_RECORD = b"\x16"
 def probe_cons_command(server: str, timeout_s: float, require_tls: bool = False) -> tuple[bool, str]:
     """Send cons to a server. Return whether the server was reached, and the error, which is empty on success."""
     try:
-        if require_tls and not fourletter.uses_tls(*pages.split_endpoint(server), timeout_s):
+        if require_tls and not fourletter.can_connect_with_tls(*pages.split_endpoint(server), timeout_s):
             return False, f"{server} does not use TLS; name its secureClientPort, or set zookeeper_tls: false"
         fourletter.cons(*pages.split_endpoint(server), timeout_s)
     except fourletter.NotAllowed as error:

@@ -42,13 +42,13 @@ def make_commands_runnable(value: Any, inventory: bool = True) -> Any:
     if isinstance(value, list):
         return [make_commands_runnable(below, inventory) for below in value]
     return (
-        rewrite_ansible_commands(value, is_installed_collection(), _inventory_options() if inventory else "")
+        rewrite_ansible_commands(value, is_installed_collection(), _inventory_cli_options() if inventory else "")
         if isinstance(value, str)
         else value
     )
 
 
-def _inventory_options() -> str:
+def _inventory_cli_options() -> str:
     """Return this run's ``-i`` options, or an empty string if the inventory is set in ansible.cfg or the environment."""
     sources = list(context.CLIARGS.get("inventory") or [])
     return (

@@ -16,8 +16,8 @@ from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
-    redact_logins,
-    split_login,
+    redact_url_credentials,
+    split_url_credentials,
     strip_url_secrets,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
@@ -89,7 +89,7 @@ class StepFailedError(Exception):
 
 
 class HostAction(ActionBase):  # type: ignore[misc]
-    """Runs `steps` and merges the changes and diffs of all modules into one task result."""
+    """Calls `run_steps` and merges the changes and diffs of all modules into one task result."""
 
     def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> Result:
         """Return the merged result. The first failed step fails the task."""
@@ -147,7 +147,7 @@ class HostAction(ActionBase):  # type: ignore[misc]
     def ensure_account(self, account: host_state.Account, output: str, create_home: bool = True, join: bool = True) -> list[str]:
         """Create a user and its group if they are missing, and return the names of the steps that were needed.
 
-        `output` is the output of the shell command from `host_state.account_query`.
+        `output` is the output of the shell command from `host_state.account_lookup_command`.
         An existing user is corrected only if this project created it. Any other user keeps its home, shell and groups.
         With `join`, such a user is also added to `account.group`.
         """
@@ -187,11 +187,11 @@ class HostAction(ActionBase):  # type: ignore[misc]
         Use the copy in the host's cache if there is one. Otherwise download the archive from `mirror`, or upload it if no mirror is set.
         """
 
-        def unpack_candidate(candidate: str) -> Result:
+        def unpack_archive_at_path(candidate: str) -> Result:
             arguments = {"dest": dest, "sha256": archive["sha256"], "candidates": [candidate], **more}
             return self.run_module(f"spark_ha.standalone.{module}", arguments)
 
-        result, origin = unpack_candidate(f"{self.variables['cluster_host_cache_dir']}/{archive['name']}"), "host cache"
+        result, origin = unpack_archive_at_path(f"{self.variables['cluster_host_cache_dir']}/{archive['name']}"), "host cache"
         if result["needed"]:
             directory = prepare_upload_directory(self)
             copy = self._connection._shell.join_path(directory, archive["name"])
@@ -200,7 +200,7 @@ class HostAction(ActionBase):  # type: ignore[misc]
             else:
                 self._transfer_file(archive["path"], copy)
                 self._fixup_perms2((directory, copy), execute=False)
-            result, origin = unpack_candidate(copy), "mirror" if mirror else "upload"
+            result, origin = unpack_archive_at_path(copy), "mirror" if mirror else "upload"
             if result["needed"]:
                 raise ValueError(
                     f"{archive['name']} could not be unpacked into {dest}: {'; '.join(result['problems'])}. "
@@ -217,7 +217,7 @@ class HostAction(ActionBase):  # type: ignore[misc]
             self.variables.evaluated[name] = wrap_vault_values(name, self.variables[name], self.task_vars, self._loader)
 
     def _download_from_mirror(self, archive: Mapping[str, Any], mirror: str, directory: str, copy: str) -> None:
-        url, login = split_login(f"{mirror.rstrip('/')}/{archive['name']}")
+        url, login = split_url_credentials(f"{mirror.rstrip('/')}/{archive['name']}")
         arguments = {"url": url, "dest": copy, "tmp_dest": directory, "checksum": f"sha256:{archive['sha256']}"}
         if login:
             # Pass the login separately from the URL. Verbose output shows the URL but hides url_password.
@@ -233,4 +233,4 @@ class HostAction(ActionBase):  # type: ignore[misc]
                 f"correct spark_internal_mirror ({strip_url_secrets(mirror)}), or leave spark_internal_mirror empty to upload the archive."
             )
             # The URL may contain a password.
-            raise ValueError(redact_logins(message)) from None
+            raise ValueError(redact_url_credentials(message)) from None

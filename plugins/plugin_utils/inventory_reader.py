@@ -149,7 +149,7 @@ class InventoryReader:
             given[host] = self._user_defined_values(raw, results)
         return preflight_model.Inventory(
             groups={name: list(hosts) for name, hosts in self._groups.items()},
-            related=self._related_groups(),
+            related=self._ancestor_and_descendant_groups(),
             values=values,
             given=given,
             broken=broken,
@@ -190,7 +190,7 @@ class InventoryReader:
         members = {host for group in preflight_model.KNOWN_GROUPS for host in self._groups.get(group, ())}
         return [host for host in self._groups["all"] if host in members]
 
-    def _related_groups(self) -> dict[str, list[str]]:
+    def _ancestor_and_descendant_groups(self) -> dict[str, list[str]]:
         """Return the groups above and below each group."""
         return {
             name: [other.name for other in (*group.get_ancestors(), *group.get_descendants()) if other.name != "all"]
@@ -282,7 +282,7 @@ def _versions_with_known_checksum(tested: Iterable[str], values: Iterable[Mappin
         version
         for cache, version in sorted(wanted)
         if cache and version not in known and preflight_lines.VERSION.fullmatch(version)
-        if spark_layout.has_verified_package(Path(cache).expanduser(), version)
+        if spark_layout.has_verified_spark_in_cache(Path(cache).expanduser(), version)
     ]
 
 

@@ -19,7 +19,7 @@ from ansible.errors import AnsibleError
 from ansible.parsing.vault import EncryptedString
 from jinja2 import Environment, TemplateSyntaxError, nodes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_harmless_value
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_common_non_secret_value
 
 _JINJA = Environment(extensions=["jinja2.ext.do", "jinja2.ext.loopcontrols"])  # noqa: S701 - Nothing is rendered.
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
@@ -155,7 +155,7 @@ class Sources:
             if leaf.value is not None and not _is_template(leaf.value) and self.is_encrypted(leaf):
                 # Ignore a value that cannot be decrypted. It may belong to an unused template branch, so the run may not need it.
                 with contextlib.suppress(AnsibleError):
-                    if isinstance(leaf.value, EncryptedString) or not is_harmless_value(str(leaf.value)):
+                    if isinstance(leaf.value, EncryptedString) or not is_common_non_secret_value(str(leaf.value)):
                         texts.add(str(leaf.value).strip())
         return frozenset(texts - {""})
 

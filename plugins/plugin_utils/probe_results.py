@@ -34,7 +34,7 @@ def inventory_validation_result(variables: Mapping[str, Any]) -> InventoryResult
     return result
 
 
-def inventory_result_with_facts(variables: Mapping[str, Any]) -> InventoryResult:
+def latest_inventory_validation(variables: Mapping[str, Any]) -> InventoryResult:
     """Return the result of the last validation. Preflight validates an inventory again if a variable refers to a fact."""
     result = inventory_validation_result(variables)
     if result["needs_facts"]:

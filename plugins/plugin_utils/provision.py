@@ -92,7 +92,7 @@ class Provisioner:
     def _inventory_hostname(self) -> str:
         return str(self._task_vars.get("inventory_hostname"))
 
-    def discard_reused_survey(self) -> None:
+    def discard_preflight_host_survey(self) -> None:
         """Discard the host information that an earlier task collected, so that the host is inspected again."""
         if self._reused:
             self._survey = None
@@ -114,7 +114,7 @@ class Provisioner:
         A package listed in `platforms.PROGRAMS` counts as installed if its program exists, whatever the package manager reports.
         """
         if surveys.packages_for_missing_programs(self.host_survey, names):
-            self.discard_reused_survey()
+            self.discard_preflight_host_survey()
         manager = surveys.host_platform(self.host_survey).manager
         others = [name for name in names if name not in platforms.PROGRAMS]
         present = (
@@ -122,7 +122,10 @@ class Provisioner:
             if others and manager
             else set()
         )
-        missing = [platforms.package_name(name, manager) for name in surveys.packages_for_missing_programs(self.host_survey, names)]
+        missing = [
+            platforms.translate_debian_package_name(name, manager)
+            for name in surveys.packages_for_missing_programs(self.host_survey, names)
+        ]
         missing = list(dict.fromkeys([*missing, *(name for name in others if name not in present)]))
         if not missing:
             return
@@ -146,7 +149,7 @@ class Provisioner:
                 "but Ansible's connection stays open "
                 f"for 5 minutes. Repair sshd now, for example with this command, and -K if sudo needs a password: {repair}"
             )
-        if platforms.is_openssh_excluded(output):
+        if platforms.is_openssh_upgrade_blocked(output):
             raise ValueError(
                 f"dnf cannot install {listing}, because that upgrades OpenSSL, and OpenSSH is excluded or locked. The old sshd could "
                 "then reject every login. Nothing was installed. Remove the exclude or the version lock, and run the playbook again."
@@ -157,7 +160,7 @@ class Provisioner:
                 f"{manager} cannot install {listing} without removing {', '.join(conflicts)}. Nothing was removed. "
                 "Resolve the conflict manually, and run the playbook again."
             )
-        error = UnknownPackageError if platforms.is_unknown_package(output) else ValueError
+        error = UnknownPackageError if platforms.is_unknown_package_error(output) else ValueError
         raise error(f"{manager} could not install {listing}: {_redacted_output_tail(output)}. Check the host's repositories.")
 
     def _run_package_manager(self, manager: str, command_for_wait: Callable[[int], str]) -> tuple[int, str]:
@@ -194,13 +197,13 @@ class Provisioner:
 
     def plan_runtime(self, kind: str, wanted: Request) -> Plan:
         """Return the plan for finding or installing a runtime on the host. `kind` is "python" or "java"."""
-        return runtimes.plan_runtime(kind, self.host_survey, wanted, self.configured_interpreter())
+        return runtimes.plan_runtime_installation(kind, self.host_survey, wanted, self.configured_interpreter())
 
     def find_or_install_runtime(self, kind: str, wanted: Request, cache_valid_s: int = CACHE_VALID_S) -> str:
         """Find or install "python" or "java", and return the interpreter or JAVA_HOME. Check mode returns the expected path."""
         preferred = runtimes.restrict_to_version(wanted, kind, self._preflight_runtime_version(kind))
         if not self.plan_runtime(kind, preferred).found:
-            self.discard_reused_survey()
+            self.discard_preflight_host_survey()
         plan = self.plan_runtime(kind, preferred)
         if plan.found:
             return plan.found
@@ -256,7 +259,7 @@ class Provisioner:
     def update_runtime_symlink(self, kind: str, target: str) -> None:
         """Point the symlink `python3` or `java` in `self.root` to `target`. `kind` is "python" or "java"."""
         if self.host_survey[f"{kind}_link"] != target:
-            self.discard_reused_survey()
+            self.discard_preflight_host_survey()
         link, before = f"{self.root}/{'python3' if kind == 'python' else kind}", self.host_survey[f"{kind}_link"]
         if before == target:
             return
@@ -269,7 +272,7 @@ class Provisioner:
             states = {"before": f"{before}\n" if before else "", "after": f"{target}\n"}
             self._result.setdefault("diff", []).append({"before_header": link, "after_header": link, **states})
 
-    def repair_python_data_paths(self, python: str, *, install_missing: bool = False) -> None:
+    def repair_python_ca_and_tz_paths(self, python: str, *, install_missing: bool = False) -> None:
         """Give an unpacked Python the host's CA certificates and time zones if it finds none. Warn if the host has none either."""
         script = Path(python_relocation.__file__).read_text(encoding="utf-8")
         code, output = self.run_shell_command(
@@ -286,7 +289,7 @@ class Provisioner:
                 self.install_packages([package for _, package in missing])
             except ValueError as error:
                 Display().warning(str(error))
-            self.repair_python_data_paths(python)
+            self.repair_python_ca_and_tz_paths(python)
             return
         for data, package in missing:
             Display().warning(f"{subject} has no {data}. Install the package {package} on the host, and run site.yml again.")
@@ -372,7 +375,7 @@ class Provisioner:
             return cause
         # With the link on the archive, the plan ignores the host's other installations.
         linked = {**self.host_survey, f"{kind}_link": plan.archive}
-        if runtimes.plan_runtime(kind, linked, wanted).found == plan.archive:
+        if runtimes.plan_runtime_installation(kind, linked, wanted).found == plan.archive:
             return ""
         version, defect = self.host_survey["pythons"].get(plan.archive) or (self.host_survey["javas"].get(plan.archive), "")
         self.run_shell_command(shlex.join(["rm", "-rf", plan.directory]))

@@ -109,7 +109,7 @@ SCENARIOS = {
 }
 
 
-def make_arguments(name: str, seed: int, previous_release: str) -> list[str]:
+def scenario_arguments_for_make(name: str, seed: int, previous_release: str) -> list[str]:
     """Return the arguments of make that run a scenario for a release."""
     values = {"SEED": seed, "PREVIOUS_RELEASE": previous_release}
     arguments = ["lab-test", f"SCENARIO={name}"]

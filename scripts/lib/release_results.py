@@ -29,34 +29,34 @@ class Result:
     ended: float = 0
 
 
-def git(*arguments: str) -> str:
+def git_output(*arguments: str) -> str:
     """Return the output of a git command, or an empty string if it fails."""
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False).stdout.strip()
 
 
-def resolve(name: str, revision: str) -> str:
+def resolve_commit_hash(name: str, revision: str) -> str:
     """Return the full hash of the commit that a variable or an option names. Raises ValueError."""
-    commit = git("rev-parse", "--verify", "--quiet", f"{revision}^{{commit}}")
+    commit = git_output("rev-parse", "--verify", "--quiet", f"{revision}^{{commit}}")
     if not commit:
         raise ValueError(f"{name}={revision} is not a commit of this clone. Correct it, or run git fetch --unshallow.")
     return commit
 
 
-def previous_release() -> str:
+def previous_release_commit() -> str:
     """Return the abbreviated hash of PREVIOUS_RELEASE. Raises ValueError."""
     if not os.environ.get("PREVIOUS_RELEASE"):
         raise ValueError("PREVIOUS_RELEASE is not set. Start this script with make.")
-    return resolve("PREVIOUS_RELEASE", os.environ["PREVIOUS_RELEASE"])[:12]
+    return resolve_commit_hash("PREVIOUS_RELEASE", os.environ["PREVIOUS_RELEASE"])[:12]
 
 
 def require_clean_tree() -> None:
     """Raise ValueError if the working tree differs from the current commit."""
-    changes = git("status", "--short")
+    changes = git_output("status", "--short")
     if changes:
         raise ValueError(f"a result belongs to a commit, but the working tree has changes. Commit or stash them:\n{changes}")
 
 
-def seed_of(commit: str) -> int:
+def random_seed_for_commit(commit: str) -> int:
     """Return the first seed for random tests. Each commit gets new seeds, and a repeated run gets the same seeds."""
     return int(commit[:7], 16)
 
@@ -67,24 +67,26 @@ class Results:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
 
-    def last(self, name: str) -> Result:
+    def read_last_result(self, name: str) -> Result:
         """Return a command's last result. A missing or damaged record counts as "not run"."""
         try:
             return Result(**json.loads((self.directory / f"{name}.json").read_text()))
         except (OSError, ValueError, TypeError):
             return Result()
 
-    def run(self, name: str, arguments: list[str], commit: str, evaluate_log: Callable[[str], str] = lambda _: PASSED) -> None:
+    def run_make_and_record(
+        self, name: str, arguments: list[str], commit: str, evaluate_log: Callable[[str], str] = lambda _: PASSED
+    ) -> None:
         """Run make, copy its output to the log, and record the result. `evaluate_log` returns the result after an exit code of 0."""
         started = time.time()
         log = self.directory / f"{name}.log"
 
-        def record(result: str) -> None:
+        def write_result_file(result: str) -> None:
             fields = asdict(Result(result, commit, arguments, round(time.time() - started), time.time()))
             (self.directory / f"{name}.json").write_text(json.dumps(fields) + "\n")
 
         self.directory.mkdir(parents=True, exist_ok=True)
-        record("interrupted")
+        write_result_file("interrupted")
         # With CI=true, a missing tool fails a test.
         environment = {key: value for key, value in os.environ.items() if key not in SELECTORS} | {"CI": "true"}
         command = ["bash", "-o", "pipefail", "-c", 'make "$@" 2>&1 | tee -i "$0"', str(log), *arguments]
@@ -93,20 +95,20 @@ class Results:
             process.wait()
         finally:
             process.wait()  # Ctrl-C also reaches make, which may still be stopping its processes.
-        if git("status", "--porcelain") or git("rev-parse", "HEAD") != commit:
+        if git_output("status", "--porcelain") or git_output("rev-parse", "HEAD") != commit:
             sys.exit(f"The working tree changed while {name} ran, so its result does not count. Use a separate clone for long runs.")
-        record("failed" if process.returncode else evaluate_log(log.read_text(errors="replace")))
+        write_result_file("failed" if process.returncode else evaluate_log(log.read_text(errors="replace")))
 
-    def print_table(self, heading: str, commands: Mapping[str, list[str]]) -> None:
+    def print_last_results(self, heading: str, commands: Mapping[str, list[str]]) -> None:
         """Print the last result of each command."""
         print(f"\n{heading:28}{'RESULT':13}{'COMMIT':10}{'SECONDS':9}COMMAND")
         for name, arguments in commands.items():
-            last = self.last(name)
+            last = self.read_last_result(name)
             seconds = str(last.seconds) if last.commit else ""
             print(f"{name:28}{last.result:13}{last.commit[:8]:10}{seconds:9}make {shlex.join(last.arguments or arguments)}")
 
 
-def exit_with(main: Callable[[], int]) -> None:
+def run_main_and_exit(main: Callable[[], int]) -> None:
     """Exit with the code that `main` returns, or with 130 after Ctrl-C."""
     try:
         sys.exit(main())

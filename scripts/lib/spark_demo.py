@@ -41,7 +41,7 @@ SPARK_PROPERTIES = {
 }
 
 
-def provide_spark(report: StepPrinter) -> Path:
+def find_or_download_spark(report: StepPrinter) -> Path:
     """Return the Spark installation, after downloading it if necessary. Raises Failure."""
     report("preparing Spark; without SPARK_HOME, the first run downloads it into the cache")
     command = [sys.executable, str(ROOT / "scripts/spark-homes"), "--path"]
@@ -66,9 +66,9 @@ class WordCount:
         self.started = cluster.directory / "tasks-started"
         self.resume = cluster.directory / "resume-tasks"
         self.output = cluster.directory / "counts.json"
-        self.driver_id = cluster.submit(*self._command(spark_home), name="wordcount", memory_mb=768)
+        self.driver_id = cluster.submit(*self._spark_submit_command(spark_home), name="wordcount", memory_mb=768)
 
-    def _command(self, spark_home: Path) -> list[str]:
+    def _spark_submit_command(self, spark_home: Path) -> list[str]:
         command = ["env", "SPARK_LOCAL_IP=127.0.0.1", f"SPARK_LOCAL_DIRS={self._cluster.directory / 'scratch'}"]
         command += [str(spark_home / "bin/spark-submit"), "--master", self._cluster.master_url]
         for name, value in SPARK_PROPERTIES.items():
@@ -76,20 +76,20 @@ class WordCount:
         command += ["--py-files", (EXAMPLE / "wordcount.py").as_uri(), (ROOT / "scripts/lib/spark_demo_job.py").as_uri(), str(TEXT)]
         return [*command, "--started", str(self.started), "--resume", str(self.resume), "--output", str(self.output)]
 
-    def state(self) -> str:
+    def query_driver_state(self) -> str:
         """Return the driver's state."""
         return str(self._cluster.client().driver(self.driver_id)["state"])
 
     def is_finished(self) -> bool:
         """Return whether the driver has finished successfully."""
-        return self.state() == "FINISHED"
+        return self.query_driver_state() == "FINISHED"
 
     def wait_for(self, event: str, condition: Callable[[], object]) -> None:
         """Wait until `condition` holds, and print the progress. Raises Failure on timeout, or if the driver fails."""
         deadline = time.monotonic() + STEP_TIMEOUT_S
         next_progress = time.monotonic() + PROGRESS_INTERVAL_S
         while not condition():
-            state = self.state()
+            state = self.query_driver_state()
             if state in ("FAILED", "ERROR", "KILLED"):
                 raise Failure(f"the word count is {state}; the end of its log follows\n{self._log_tail()}")
             if time.monotonic() > deadline:
@@ -121,7 +121,7 @@ def check_counts(counts: dict[str, int]) -> str:
     return f"the counts of all {len(counts)} distinct words are correct; the most frequent are: {most_frequent}"
 
 
-def show_failover(cluster: LocalCluster, spark_home: Path, report: StepPrinter) -> None:
+def run_word_count_through_failover(cluster: LocalCluster, spark_home: Path, report: StepPrinter) -> None:
     """Run the word count through a failover. Raises Failure, UpError, ClientError or MissingDependency."""
     report(f"starting {cluster.shape.zookeeper} ZooKeeper servers, 2 masters, 2 workers on 127.0.0.1")
     cluster.start()
@@ -145,15 +145,15 @@ def show_failover(cluster: LocalCluster, spark_home: Path, report: StepPrinter) 
     report(check_counts(json.loads(job.output.read_text(encoding="utf-8"))))
 
 
-def run(report: StepPrinter) -> None:
+def run_demo(report: StepPrinter) -> None:
     """Run the demo in a temporary directory, which is kept if the demo fails. Raises Failure."""
-    spark_home = provide_spark(report)
+    spark_home = find_or_download_spark(report)
     directory = Path(tempfile.mkdtemp(prefix="sparkd-demo-"))
     environ = {**os.environ, "SPARK_HOME": str(spark_home)}
     cluster = LocalCluster(directory, environ=environ, recovery="zookeeper", masters=2, workers=2, cores=2, memory_mb=2048)
     keep_logs = False
     try:
-        show_failover(cluster, spark_home, report)
+        run_word_count_through_failover(cluster, spark_home, report)
         cluster.stop()
     except (Failure, UpError, ClientError, MissingDependency) as error:
         keep_logs = True
@@ -169,7 +169,7 @@ def main() -> None:
     argparse.ArgumentParser(prog="scripts/demo --spark", description=__doc__).parse_args()
     report = StepPrinter()
     try:
-        run(report)
+        run_demo(report)
     except Failure as error:
         sys.exit(f"demo: {error}")
     except KeyboardInterrupt:

@@ -27,7 +27,7 @@ def main() -> None:
     parser.add_argument("--output", type=Path, required=True, help="file to write the counts to")
     options = parser.parse_args()
 
-    def pause(lines: Iterable[str]) -> Iterator[str]:
+    def pause_until_resume_marker(lines: Iterable[str]) -> Iterator[str]:
         options.started.touch()
         while not options.resume.exists():
             time.sleep(0.1)
@@ -35,7 +35,7 @@ def main() -> None:
 
     spark = SparkSession.builder.appName("wordcount").getOrCreate()
     lines = spark.sparkContext.parallelize(options.text.read_text(encoding="utf-8").splitlines(), PARTITIONS)
-    counts = lines.mapPartitions(pause).flatMap(words).map(lambda word: (word, 1)).reduceByKey(add).collectAsMap()
+    counts = lines.mapPartitions(pause_until_resume_marker).flatMap(words).map(lambda word: (word, 1)).reduceByKey(add).collectAsMap()
     spark.stop()
     options.output.write_text(json.dumps(counts), encoding="utf-8")
 

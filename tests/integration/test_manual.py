@@ -66,7 +66,7 @@ def test_a_page_outside_the_navigation_fails_the_build(tmp_path: Path, capsys: p
 @pytest.fixture(scope="module")
 def site_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     directory = tmp_path_factory.mktemp("site")
-    assert script.build(project.ROOT, directory) == []
+    assert script.build_site(project.ROOT, directory) == []
     return directory
 
 

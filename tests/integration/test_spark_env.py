@@ -216,7 +216,7 @@ def test_jobs_inherit_the_same_variables_from_loopback_and_deployed_workers(rend
         (tmp_path / name).touch(0o755)
     environ = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "SPARK_HOME": str(tmp_path)}
     cluster = LocalCluster(tmp_path / "cluster", masters=1, workers=1, recovery="none", environ=environ)
-    cluster._create_children()
+    cluster._configure_child_processes()
     loopback = inheritable_variables(sources.read_daemon_config("worker", [], cluster.child("worker-1")._environ).environ)
 
     assert loopback.keys() - {MARK} == deployed.keys() - unused_by_jobs

@@ -83,7 +83,7 @@ def secure(zookeeper_jars: Path, access: Path, tmp_path_factory: pytest.TempPath
 def test_probes_use_tls(secure: Ensemble, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zk, "ASK_S", 30)
     monkeypatch.setattr(zk, "SESSION_S", 60)
-    assert fourletter.uses_tls(*secure.hosts[0], 30)
+    assert fourletter.can_connect_with_tls(*secure.hosts[0], 30)
     assert {fourletter.query_mntr(*host, 30).server_state for host in secure.hosts} == {"leader", "follower"}
     with zk.Election(secure.connect, "/spark", 60) as election:
         assert election.latches(30) == []
@@ -122,5 +122,5 @@ def test_clients_without_a_valid_certificate_get_no_data(
 
 
 def test_probes_with_a_certificate_also_reach_a_server_without_tls(access: Path, zookeeper: Ensemble) -> None:
-    assert not fourletter.uses_tls(*zookeeper.hosts[0], 30)
+    assert not fourletter.can_connect_with_tls(*zookeeper.hosts[0], 30)
     assert fourletter.query_srvr(*zookeeper.hosts[0], 30).mode == "standalone"

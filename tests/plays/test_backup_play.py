@@ -20,7 +20,7 @@ from sparkd.coordination.counter import Counter
 from sparkd.coordination.filesystem.directory import RecoveryDirectory
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import State, load_state, save_state
 
 SECRET = "c5b2f0a1d3e4"
@@ -129,7 +129,7 @@ def test_the_plan_names_idle_and_unreachable_workers(site: Site, tmp_path: Path)
     site.hold("SUBMITTED")
     assert site.play("backup.yml", backup_file=str(tmp_path / "backup.json"))[0] == 0
     (tmp_path / "recovery").rename(tmp_path / "lost")
-    layout, state = find_layout(tmp_path / "work"), State("worker-1", Epoch("rebuilt", 1))
+    layout, state = find_worker_directories(tmp_path / "work"), State("worker-1", Epoch("rebuilt", 1))
     layout.create_directories()
     save_state(layout, state)
     inventory = json.loads((tmp_path / "hosts.json").read_text())
@@ -206,7 +206,7 @@ def test_only_old_backups_of_this_cluster_are_deleted_and_only_after_a_success(s
     site.hold("FINISHED")
     folder = tmp_path / "backups"
     assert site.play("backup.yml", backup_file=f"{folder}/mine-20200103-000000.json")[0] == 0
-    saved, records = file.verify_backup((folder / "mine-20200103-000000.json").read_text())
+    saved, records = file.parse_and_verify_backup((folder / "mine-20200103-000000.json").read_text())
 
     def variant(cluster: str = "mine", **changes: object) -> str:
         return file.encode(replace(saved, cluster=cluster, records=backup.encode(replace(records, made_ms=1, **changes)).decode()))

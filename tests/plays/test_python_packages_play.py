@@ -209,24 +209,26 @@ def test_a_bundle_provides_the_lock_and_the_wheels_of_each_platform(tmp_path: Pa
         writer.write_manifest_and_prune()
         publish(index, "shapes", "2.0")
     index.requests.clear()
-    lock = python_lock.resolve_lock(["shapes"], [arm], bundle=bundle)
+    lock = python_lock.resolve_requirements_lock(["shapes"], [arm], bundle=bundle)
     assert python_lock.locked_versions(lock, intel) == {"shapes": "1.0"}
     assert (
         b"lib/python3.12/site-packages/armonly.py"
         in Path(python_lock.build_package_archive(lock, arm, tmp_path / "offline", bundle)["path"]).read_bytes()
     )
     with pytest.raises(ArtifactError, match=r"does not contain spark_python_packages \(other\)"):
-        python_lock.resolve_lock(["other"], [arm], bundle=bundle)
+        python_lock.resolve_requirements_lock(["other"], [arm], bundle=bundle)
     assert index.requests == []
 
 
 def test_a_change_keeps_other_versions_and_an_error_hides_the_login(index: Server) -> None:
-    first = python_lock.resolve_lock(["shapes"], [TARGET])
+    first = python_lock.resolve_requirements_lock(["shapes"], [TARGET])
     publish(index, "shapes", "2.0")
     publish(index, "other", "1.0")
-    assert python_lock.locked_versions(python_lock.resolve_lock(["shapes", "other"], [TARGET], first), TARGET)["shapes"] == "1.0"
+    assert (
+        python_lock.locked_versions(python_lock.resolve_requirements_lock(["shapes", "other"], [TARGET], first), TARGET)["shapes"] == "1.0"
+    )
     with pytest.raises(ArtifactError, match=r"could not resolve spark_python_packages.*typo") as error:
-        python_lock.resolve_lock(["typo"], [TARGET])
+        python_lock.resolve_requirements_lock(["typo"], [TARGET])
     assert SECRET not in str(error.value)
 
 
@@ -236,5 +238,5 @@ def test_an_additional_index_does_not_hide_the_files_of_the_main_index(index: Se
         monkeypatch.setenv("UV_INDEX_STRATEGY", "unsafe-best-match")  # The indexes have different files of armonly.
         publish(additional, "armonly", "1.0", "other; sys_platform == 'win32'")
         publish(additional, "own", "1.0")
-        lock = python_lock.resolve_lock(["armonly", "own"], [TARGET])
+        lock = python_lock.resolve_requirements_lock(["armonly", "own"], [TARGET])
     assert "own==1.0" in lock and hashlib.sha256(index.files["/armonly-1.0-py3-none-any.whl"]).hexdigest() in lock

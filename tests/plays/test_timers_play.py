@@ -135,7 +135,7 @@ def test_the_timers_of_a_secure_master_are_installed_once_and_removed(master: Ma
     store.create_directory()
     cluster_id = store.increment_epoch().cluster_id
     master.execute("spark-backup.service", "ExecStart")
-    (backup,) = backup_directory.list_files(Path(master.environment("../master.service")[backup_directory.ENVIRONMENT_VARIABLE]))
+    (backup,) = backup_directory.list_backup_files(Path(master.environment("../master.service")[backup_directory.ENVIRONMENT_VARIABLE]))
     assert backup.cluster_id == cluster_id
     assert master.deploy(variables) == []
 

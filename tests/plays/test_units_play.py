@@ -338,9 +338,9 @@ def test_a_sparkd_master_is_fenced_by_its_helper_and_then_by_systemd(rendered, t
     assert tls
 
     (left := tmp_path / "record").touch()
-    monkeypatch.setattr(fence, "fence_and_log", Mock())
+    monkeypatch.setattr(fence, "delete_latch_and_log_result", Mock())
     cli.run(arguments(words(unit.replace(str(record), str(left)), "ExecStopPost"), program))
-    fence.fence_and_log.assert_called_once_with(left, secret)
+    fence.delete_latch_and_log_result.assert_called_once_with(left, secret)
 
 
 def test_a_sparkd_master_records_its_recovery_mode_and_the_files_that_require_a_restart(rendered, tmp_path):

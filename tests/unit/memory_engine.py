@@ -233,7 +233,7 @@ class MemoryEngine(LeasedEngine[Term]):
             "connected": not self.cut,
             "latch": str(self._latch.czxid) if self._latch else "",
             "session": str(self.number),
-            **self._describe_term(),
+            **self._term_status_fields(),
             "cluster_id": self.ensemble.mark.cluster_id,
             "last_commit_ms": 0.0,
         }

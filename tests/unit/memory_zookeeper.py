@@ -75,7 +75,7 @@ class MemoryZooKeeper:
         monkeypatch.setattr(bridge, "Client", lambda hosts, session_s, secret, tls: MemoryClient(self, session_s))
         monkeypatch.setattr(bridge.Bridge, "close", close)
         monkeypatch.setattr(ensemble_probe, "query_latest_zxids", lambda *_: [self.zxid if self.running else "stopped"])
-        monkeypatch.setattr(ensemble_probe, "check_single_ensemble", lambda *_: "" if self.running else "stopped")
+        monkeypatch.setattr(ensemble_probe, "probe_for_ensemble_mismatch", lambda *_: "" if self.running else "stopped")
 
     def stop(self) -> None:
         """Stop serving and drop all connections."""

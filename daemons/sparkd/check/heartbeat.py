@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from ..config.files import FileProblem, read_private_text
-from ..shared.health import Problem, is_heartbeat_url
+from ..shared.health import Problem, is_valid_heartbeat_url
 from ..util.background import run_in_daemon_thread
-from ..util.secret_urls import build_request, describe_error
+from ..util.secret_urls import build_request_with_basic_auth, describe_error_without_url
 from ..util.tls import client_context
 
 TIMEOUT_S = 10.0
@@ -25,10 +25,10 @@ UNCOUNTED = {
 BODY_BYTES = 64
 
 
-def read_url(path: Path) -> str:
+def read_heartbeat_url_file(path: Path) -> str:
     """Return the URL in a file. Raises FileProblem if other users can read the file, or if its content is not a URL."""
     url = read_private_text(path).strip()
-    if not is_heartbeat_url(url):
+    if not is_valid_heartbeat_url(url):
         raise FileProblem(f"{path} must contain one http:// or https:// URL; percent-encode spaces and non-ASCII characters")
     return url
 
@@ -46,7 +46,7 @@ def send_heartbeat(url: str, source: str = "the URL in the file of --heartbeat-u
         body = run_in_daemon_thread(lambda: _request_url(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
         fix = f"check {source}, and that this host can reach the URL"
-        return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error(error, TIMEOUT_S)}", fix)]
+        return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error_without_url(error, TIMEOUT_S)}", fix)]
     if body in UNCOUNTED:
         return [Problem("heartbeat_failed", "", f"the heartbeat was not counted: {UNCOUNTED[body]}", f"check {source}")]
     return []
@@ -54,5 +54,5 @@ def send_heartbeat(url: str, source: str = "the URL in the file of --heartbeat-u
 
 def _request_url(url: str) -> bytes:
     """Return the start of the response's body."""
-    with urllib.request.urlopen(build_request(url), timeout=TIMEOUT_S, context=client_context(None)) as response:  # noqa: S310 HTTP only
+    with urllib.request.urlopen(build_request_with_basic_auth(url), timeout=TIMEOUT_S, context=client_context(None)) as response:  # noqa: S310 HTTP only
         return bytes(response.read(BODY_BYTES)).strip()

@@ -31,7 +31,7 @@ def build_network_facts(masters: Sequence[MasterReport]) -> NetworkFacts:
     return NetworkFacts([HostFacts(host, name=host, lookups=lookups[host]) for host in sorted(lookups)], failed)
 
 
-def find_client_port_errors(host: str, masters: Sequence[MasterReport]) -> set[str]:
+def zookeeper_port_probe_results(host: str, masters: Sequence[MasterReport]) -> set[str]:
     """Return the masters' results for the client port of a ZooKeeper server. An empty string shows that the server is running."""
     errors: set[str] = set()
     for master in masters:
@@ -54,7 +54,7 @@ def _is_service_listening(connection: Connection, masters: Sequence[MasterReport
             f"{master.host}:{connection.port}" in _list_master_endpoints(master) for master in masters if master.host == connection.host
         )
     # The result of `srvr` can be some seconds old, so a current probe must also show that the server is running.
-    return _is_zookeeper_serving(connection, masters) and "" in find_client_port_errors(connection.host, masters)
+    return _is_zookeeper_serving(connection, masters) and "" in zookeeper_port_probe_results(connection.host, masters)
 
 
 def _is_zookeeper_serving(connection: Connection, masters: Sequence[MasterReport]) -> bool:

@@ -10,7 +10,7 @@ from ..shared.health import Problem
 Row = Mapping[str, Any]
 
 
-def find_cluster_check_problems(schedules: Sequence[Row], unreadable: Sequence[str]) -> Iterator[Problem]:
+def select_problems_failing_check(schedules: Sequence[Row], unreadable: Sequence[str]) -> Iterator[Problem]:
     """Yield the problems that fail plain `sparkd check`. `unreadable` names the schedules whose records the leader cannot read."""
     for schedule in schedules:
         yield from (_parse_problem(problem) for problem in schedule["problems"] if problem["fails_cluster_check"])
@@ -28,7 +28,7 @@ def find_problems_of_schedule(name: str, schedules: Sequence[Row]) -> list[Probl
     return [Problem("schedule_absent", "", f"the schedule {name} does not exist, or belongs to another user", fix)]
 
 
-def find_notes_of_schedule(name: str, schedules: Sequence[Row]) -> list[str]:
+def find_nonfatal_failure_notes(name: str, schedules: Sequence[Row]) -> list[str]:
     """Return the sentences about one schedule's failures that do not fail the check. A leader of 0.7.0 reports none."""
     return next((list(schedule.get("notes", ())) for schedule in schedules if schedule["name"] == name), [])
 

@@ -41,4 +41,4 @@ def _check_worker(worker: ListedWorker, leader_host: str) -> Iterator[Problem]:
         yield health.worker_excluded_problem(worker.host, worker.exclusion, LOG_COMMAND)
     elif worker.error:
         fix = f"check that the leader can reach the worker's web UI, and check the log: {LOG_COMMAND}"
-        yield health.worker_down_problem(worker.host, f"({worker.error})", fix).as_symptom_of([causes.failed_lookup_fault(leader_host)])
+        yield health.worker_down_problem(worker.host, f"({worker.error})", fix).as_symptom_of([causes.failed_lookup_fault_id(leader_host)])

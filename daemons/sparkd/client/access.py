@@ -15,7 +15,7 @@ ACCOUNT = "spark"
 PROFILE = Path("/etc/profile.d/spark-ha.sh")
 
 
-def read_access_hint(path: Path) -> str:
+def unreadable_file_hint(path: Path) -> str:
     """Return a hint on how to get read access to a file, or "" if file permissions are not the problem."""
     if os.access(path, os.R_OK):
         return ""

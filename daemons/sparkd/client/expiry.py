@@ -33,7 +33,7 @@ def token_lifetime(token: str) -> Lifetime | None:
 
 def warn_about_token(lifetime: Lifetime) -> None:
     """Print a warning if a long-lived token expires soon."""
-    _warn_once(lifetime, "your token", lifetime, "Ask the cluster's operator for a new token (sparkd token).")
+    _warn_once_if_expiring(lifetime, "your token", lifetime, "Ask the cluster's operator for a new token (sparkd token).")
 
 
 def warn_about_certificates(connection: ssl.SSLSocket | ssl.SSLObject, host: str) -> None:
@@ -44,14 +44,14 @@ def warn_about_certificates(connection: ssl.SSLSocket | ssl.SSLObject, host: str
     # The masters' certificates have one issuer and usually expire together, so one warning covers them all.
     topic = certificate["issuer"]
     # The CAs come first, because a renewal cannot extend a certificate beyond its CA.
-    for issuer in _trusted_issuers(certificate, connection.context):
+    for issuer in _trusted_issuer_chain(certificate, connection.context):
         advice = "Ask the cluster's operator to replace the CA, and for a new client bundle."
-        _warn_once(topic, f"the CA certificate that verifies the master {host}", _certificate_lifetime(issuer), advice)
+        _warn_once_if_expiring(topic, f"the CA certificate that verifies the master {host}", _certificate_lifetime(issuer), advice)
     advice = "Ask the cluster's operator to renew the certificates (site.yml)."
-    _warn_once(topic, f"the certificate of the master {host}", _certificate_lifetime(certificate), advice)
+    _warn_once_if_expiring(topic, f"the certificate of the master {host}", _certificate_lifetime(certificate), advice)
 
 
-def _trusted_issuers(certificate: Certificate, context: ssl.SSLContext) -> list[Certificate]:
+def _trusted_issuer_chain(certificate: Certificate, context: ssl.SSLContext) -> list[Certificate]:
     """Return the context's CAs from the certificate's issuer to the root."""
     authorities = _authorities_by_subject(context)
     issuers: list[Certificate] = []
@@ -74,7 +74,7 @@ def _certificate_lifetime(certificate: Certificate) -> Lifetime:
     return Lifetime(ssl.cert_time_to_seconds(certificate["notBefore"]), ssl.cert_time_to_seconds(certificate["notAfter"]))
 
 
-def _warn_once(topic: object, credential: str, lifetime: Lifetime, advice: str) -> None:
+def _warn_once_if_expiring(topic: object, credential: str, lifetime: Lifetime, advice: str) -> None:
     if topic in _warned or not lifetime.is_long_lived or not lifetime.expires_soon(time.time()):
         return
     _warned.add(topic)

@@ -136,11 +136,11 @@ def extract_archive(archive: io.RawIOBase, target: Path, on_skipped: Notice) -> 
     return files, size
 
 
-def find_any_file(path: Path) -> Path | None:
+def find_non_placeholder_file(path: Path) -> Path | None:
     """Return a file or a link at or below a path, or None if there are only directories and placeholders such as .gitkeep."""
     if path.is_dir() and not path.is_symlink():
         entries = (entry for entry in sorted(path.iterdir(), reverse=True) if not is_placeholder(entry))
-        return next(filter(None, map(find_any_file, entries)), None)
+        return next(filter(None, map(find_non_placeholder_file, entries)), None)
     return path if os.path.lexists(path) else None
 
 
@@ -162,13 +162,13 @@ def fetch_files(
                 if all(Path(path).name == INCOMPLETE for path in skipped):
                     why = f"{name} is incomplete, because the worker has deleted the uploaded files that the job did not change."
                     remedy = f"Fetch the paths that `sparkd fetch {driver_id}` lists"
-                if find_any_file(target) or not files:
+                if find_non_placeholder_file(target) or not files:
                     raise ClientError(f"{why} {remedy}, or get the other files with `sparkd fetch --to NEW_DIRECTORY`.")
                 messages.append(f"warning: {why}")
             _copy_placeholder_files(name, target, staged[target] / "new", overwrite)
             messages.append(f"Fetched {files} file{'' if files == 1 else 's'} ({format_byte_size(size)}) to {target}")
         for target, directory in staged.items():
-            if not overwrite and find_any_file(target):
+            if not overwrite and find_non_placeholder_file(target):
                 raise ClientError(f"{target} has received files in the meantime. Move them, or pass --overwrite.")
             target.parent.mkdir(parents=True, exist_ok=True)
             moves = [(target, directory / "old")] if os.path.lexists(target) else []
@@ -184,7 +184,7 @@ def _copy_placeholder_files(name: str, target: Path, fetched: Path, overwrite: b
     """Copy the placeholders of a target into its replacement. Only `overwrite` lets a fetched file replace a placeholder."""
     placeholders = find_placeholders(target)
     # The upload creates such a directory, so its existence does not show that the job wrote any output.
-    if placeholders and not find_any_file(fetched):
+    if placeholders and not find_non_placeholder_file(fetched):
         raise Refused(404, {}, f"The job wrote no file to {name}.")
     for placeholder in placeholders:
         copy = fetched / placeholder.relative_to(target)

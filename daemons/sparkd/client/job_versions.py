@@ -65,7 +65,7 @@ class JobVersions:
         from .requirements import convert_build_errors
 
         with convert_build_errors():
-            project = finding.find_project(request, lambda _: None)  # The build reports the dependency file.
+            project = finding.inspect_project_directory(request, lambda _: None)  # The build reports the dependency file.
             message = self._select_python(
                 replace(self._read_worker_versions(), preferences=read_python_preferences(request, project, self._notice))
             )

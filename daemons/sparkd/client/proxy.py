@@ -132,11 +132,11 @@ class Proxy:
     def create_web_app(self) -> web.Application:
         """Return the aiohttp application that serves the proxy."""
         app = web.Application(client_max_size=BODY_LIMIT)
-        app.router.add_route("*", "/{path:.*}", self._handle_request)
-        app.cleanup_ctx.append(self._hold_client_session)
+        app.router.add_route("*", "/{path:.*}", self._authorize_and_forward)
+        app.cleanup_ctx.append(self._upstream_session_context)
         return app
 
-    async def _hold_client_session(self, _: web.Application):  # type: ignore[no-untyped-def]
+    async def _upstream_session_context(self, _: web.Application):  # type: ignore[no-untyped-def]
         timeout = aiohttp.ClientTimeout(total=ANSWER_TIMEOUT_S, sock_connect=CONNECT_TIMEOUT_S)
         # Use a new connection per request. If a reused connection broke, it would be unknown whether the master received the request.
         # TLS handshakes are expensive, so requests that follow each other closely share a TLS connection.
@@ -154,10 +154,10 @@ class Proxy:
             self._session = session
             yield
 
-    async def _handle_request(self, request: web.Request) -> web.Response:
-        rejection = _reject_web_page(request)
+    async def _authorize_and_forward(self, request: web.Request) -> web.Response:
+        rejection = _reject_cross_site_request(request)
         if rejection is None:
-            rejection = await self._reject_other_account(request)
+            rejection = await self._reject_unauthorized_account(request)
         if rejection is not None:
             return rejection
         try:
@@ -166,7 +166,7 @@ class Proxy:
             return _error_response(413, f"Request body exceeds maximum size of {BODY_LIMIT} bytes.")
         return await self._send_to_leader(request, body)
 
-    async def _reject_other_account(self, request: web.Request) -> web.Response | None:
+    async def _reject_unauthorized_account(self, request: web.Request) -> web.Response | None:
         """Return an error unless the request comes from an allowed account."""
         if self.allowed_uids is None:
             return None
@@ -289,7 +289,7 @@ def _is_idempotent(request: web.Request) -> bool:
     return request.method in ("GET", "HEAD") or request.path.startswith(KILL_PATH)
 
 
-def _reject_web_page(request: web.Request) -> web.Response | None:
+def _reject_cross_site_request(request: web.Request) -> web.Response | None:
     """Return an error for a request from a web page, which must not use this proxy's token, or else None."""
     # Browsers send the header Origin or Sec-Fetch-Site. spark-submit and curl send neither.
     if request.headers.get("Origin") or request.headers.get("Sec-Fetch-Site", "none") not in ("none", "same-origin"):

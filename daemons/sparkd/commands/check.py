@@ -10,7 +10,7 @@ from pathlib import Path
 
 from ..check import heartbeat, rules
 from ..check.queries import MasterReport, query_cluster
-from ..check.schedule_problems import find_notes_of_schedule, find_problems_of_schedule
+from ..check.schedule_problems import find_nonfatal_failure_notes, find_problems_of_schedule
 from ..client.rest import Client
 from ..config.named_urls import read_named_urls
 from ..core.schedule_records import validate_schedule_name
@@ -38,16 +38,16 @@ RETRY_INTERVAL_S = 1.0
 def run(argv: list[str]) -> int:
     """Check the cluster or one schedule, and print the result."""
     args = _parse_arguments(argv)
-    url = heartbeat.read_url(args.heartbeat_url_file) if args.heartbeat_url_file else ""
+    url = heartbeat.read_heartbeat_url_file(args.heartbeat_url_file) if args.heartbeat_url_file else ""
     schedule_urls = read_named_urls(args.schedule_heartbeats_file) if args.schedule_heartbeats_file else {}
     client = create_client(args)
     masters: list[MasterReport] = []
     if args.schedule:
         schedules = client.schedules()
-        problems, notes = find_problems_of_schedule(args.schedule, schedules), find_notes_of_schedule(args.schedule, schedules)
+        problems, notes = find_problems_of_schedule(args.schedule, schedules), find_nonfatal_failure_notes(args.schedule, schedules)
     else:
         problems, masters = _check_cluster(client, args.expiry_warning)
-        notes = rules.find_notes(masters)
+        notes = rules.describe_skipped_checks(masters)
     if url and not problems:
         problems = heartbeat.send_heartbeat(url)
     problems = list(dict.fromkeys([*problems, *_send_schedule_heartbeats(masters, schedule_urls)]))
@@ -97,7 +97,7 @@ def _check_cluster(client: Client, expiry_warning_s: float) -> tuple[list[Proble
         started_s = time.time()
         masters = query_cluster(client)
         problems = rules.find_problems(masters, started_s, expiry_warning_s)
-        if not problems or not rules.is_failing_over(masters, started_s) or time.monotonic() >= deadline_s:
+        if not problems or not rules.may_be_failing_over(masters, started_s) or time.monotonic() >= deadline_s:
             return problems, masters
         if not announced:
             print_stderr_if_open(f"waiting for a possible failover to finish: {problems[0].message}")

@@ -75,7 +75,7 @@ def _run_and_exit(daemon: Any) -> NoReturn:
     raise AssertionError
 
 
-def _log_config_notes(found: Any) -> None:
+def _log_config_warnings(found: Any) -> None:
     """Log the configured settings that sparkd ignores or treats differently from Spark."""
     log = logging.getLogger("sparkd")
     for note in found.notes:
@@ -104,7 +104,7 @@ def run_master_command(argv: Sequence[str]) -> int:
     found = read_daemon_config("master", [option for option in argv if option != FENCE], os.environ)
     settings = build_master_settings(found)
     _configure_logging(found.environ)
-    _log_config_notes(found)
+    _log_config_warnings(found)
     if FENCE in argv and settings.recovery.mode == "ZOOKEEPER" and settings.recovery.latch_record:
         _start_fence_process(settings.recovery, settings.recovery.latch_record)
     from ..master.run import run_master
@@ -128,7 +128,7 @@ def run_worker_command(argv: Sequence[str]) -> int:
     settings = replace(build_worker_settings(found), umask=umask, ulimits=ulimits)
     found.notes += limits.apply_limits(found.limits)
     _configure_logging(found.environ)
-    _log_config_notes(found)
+    _log_config_warnings(found)
     from ..worker.daemon import run_worker
 
     _run_and_exit(run_worker(settings))

@@ -59,7 +59,7 @@ def run(argv: list[str]) -> int:
     worker_id, layout = _write_drain_request(args)
     client = create_client(args)
     decommission_cache: dict[str, bool | None] = {}
-    found = _wait_until_applied(client, worker_id, layout, args, decommission_cache)
+    found = _wait_for_drain_state(client, worker_id, layout, args, decommission_cache)
     applied = args.look or _is_drain_request_applied(found, args.undo)
     until = time.monotonic() + args.wait
     while applied and args.wait and (found["executors"] or found["drivers"]) and time.monotonic() < until:
@@ -82,7 +82,7 @@ def run(argv: list[str]) -> int:
 def _write_drain_request(args: argparse.Namespace) -> tuple[str, Layout]:
     """Write the drain request to the worker's state directory, and return the worker's id and paths. Raises UsageError."""
     from ..processes import drain_file
-    from ..processes.control_dir import find_layout
+    from ..processes.control_dir import find_worker_directories
     from ..processes.files import WorkDirError, load_state
     from .reset import read_worker_setting
 
@@ -90,7 +90,7 @@ def _write_drain_request(args: argparse.Namespace) -> tuple[str, Layout]:
     if not named:
         raise UsageError("no work directory is configured; pass --work-dir or set SPARK_WORKER_DIR")
     state_dir = read_worker_setting("spark.sparkd.worker.stateDir")
-    layout = find_layout(Path(named), Path(state_dir) if state_dir else None)
+    layout = find_worker_directories(Path(named), Path(state_dir) if state_dir else None)
     try:
         state = load_state(layout)
     except WorkDirError as error:
@@ -98,11 +98,11 @@ def _write_drain_request(args: argparse.Namespace) -> tuple[str, Layout]:
     if state is None:
         raise UsageError(f"--work-dir {named}: no worker has used this directory ({layout.state_file} does not exist)")
     if not args.look:
-        drain_file.write_mode(layout, "" if args.undo else "end" if args.end else "move" if args.move else "out")
+        drain_file.write_maintenance_mode(layout, "" if args.undo else "end" if args.end else "move" if args.move else "out")
     return state.worker_id, layout
 
 
-def _wait_until_applied(
+def _wait_for_drain_state(
     client: Client, worker_id: str, layout: Layout, args: argparse.Namespace, decommission_cache: dict[str, bool | None]
 ) -> dict[str, Any]:
     """Wait up to FOLLOW_S for the leader to report the requested drain state, and return the worker's status."""

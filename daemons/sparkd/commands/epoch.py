@@ -92,7 +92,7 @@ def run(argv: list[str]) -> int:
     return 0
 
 
-def _check_store_writable(mark: ClusterIdRecord, found: StoredEpoch, replace: bool) -> None:
+def _reject_active_or_foreign_store(mark: ClusterIdRecord, found: StoredEpoch, replace: bool) -> None:
     """Raise Failure if the state store is in use, or if it belongs to another cluster and `replace` is not set."""
     if found.held:
         raise Failure("a leader is using this state store; stop all masters first")
@@ -119,7 +119,7 @@ def _read_or_set_file_epoch(settings: RecoverySettings, mark: ClusterIdRecord | 
         )
         if mark is None:
             return found
-        _check_store_writable(mark, found, replace)
+        _reject_active_or_foreign_store(mark, found, replace)
         counter.write_cluster_id_record(ClusterIdRecord(mark.cluster_id, max(mark.floor, found.number)))
         return StoredEpoch(mark.cluster_id, max(mark.floor, found.number), False)
     finally:
@@ -165,7 +165,7 @@ async def _read_or_set_epoch_znode(bridge: Bridge, place: StoreLocation, mark: C
     found = StoredEpoch(existing.cluster_id if existing else "", max(last, existing.floor if existing else 0), bool(latches))
     if mark is None:
         return found
-    _check_store_writable(mark, found, replace)
+    _reject_active_or_foreign_store(mark, found, replace)
     fresh = epoch.ClusterIdRecord(mark.cluster_id, max(mark.floor, found.number))
     create: Callable[..., Awaitable[str]] = bridge.create_znode
     for path in [*place.ancestor_paths, place.base]:

@@ -35,7 +35,7 @@ class _Abandoned(BaseException):
     """The command stops waiting for the driver."""
 
 
-def _report_unbuffered(text: str) -> None:
+def _print_stderr_without_lock(text: str) -> None:
     """Print a message without the lock of sys.stderr, which neither a signal handler nor a daemon thread may take."""
     with contextlib.suppress(OSError):
         os.write(2, f"{replace_control_characters(text)}\n".encode())
@@ -69,7 +69,7 @@ def wait_for_driver(client: Client, driver_id: str) -> dict[str, Any]:
     def abandon_wait(_number: int, _frame: Any) -> None:
         raise _Abandoned
 
-    client.outlast_outages()
+    client.disable_leader_timeout()
     try:
         with temporary_signal_handler(abandon_wait, *([] if signal.getsignal(signal.SIGTERM) == signal.SIG_IGN else [signal.SIGTERM])):
             return wait_until_ended(client, driver_id, lambda state: print_stderr_if_open(f"{driver_id} {state}"))
@@ -116,13 +116,13 @@ class _Cancellation:
             self._wakeup.release()
             name = signal.Signals(number).name
             self._line.erase()
-            _report_unbuffered(f"sparkd submit: Received {name}. Cancelling the job. Another signal stops the wait.")
+            _print_stderr_without_lock(f"sparkd submit: Received {name}. Cancelling the job. Another signal stops the wait.")
         elif time.monotonic() - self._signalled_s >= REPEAT_S:
             raise _Abandoned
 
     def start_kill_on_signal_thread(self, driver_id: str) -> None:
         """Kill the driver as soon as a signal has arrived, which may have happened during the submission."""
-        self._client.outlast_outages()
+        self._client.disable_leader_timeout()
         threading.Thread(target=self._kill_driver_after_signal, args=(driver_id,), daemon=True).start()
 
     def has_kill_wait_expired(self) -> bool:
@@ -140,7 +140,7 @@ class _Cancellation:
                 self._deadline_s = 0.0
         self._deadline_s = min(self._deadline_s, time.monotonic() + KILL_WAIT_S + self._grace_s)
         self._line.erase()
-        _report_unbuffered(message)
+        _print_stderr_without_lock(message)
 
 
 def _write_driver_output(stream: str, data: bytes) -> None:
@@ -170,10 +170,12 @@ def submit_and_follow(
     def submit_driver(client: Client, signalled: Callable[[], bool]) -> str:
         return client.submit(description, request_id, on_existing, lambda: unused_id and signalled(), uploads)
 
-    return follow_driver(new_client, submit_driver, request_id, float(str(description.get("grace_s") or 0)), on_end, show_progress)
+    return start_and_follow_driver(
+        new_client, submit_driver, request_id, float(str(description.get("grace_s") or 0)), on_end, show_progress
+    )
 
 
-def follow_driver(
+def start_and_follow_driver(
     new_client: Callable[[], Client],
     start: Callable[[Client, Callable[[], bool]], str],
     request_id: str,
@@ -198,7 +200,7 @@ def follow_driver(
             line.erase_before_messages(),
         ):
             driver_id = start(client, lambda: bool(cancellation.number))
-            client.outlast_outages()
+            client.disable_leader_timeout()
             cancellation.start_kill_on_signal_thread(driver_id)
             row, is_stdout_complete = _stream_driver_output(client, driver_id, cancellation, line, show_progress)
     except Cancelled:
@@ -214,7 +216,7 @@ def follow_driver(
     if row is None:
         _report_abandoned_wait(driver_id, request_id, cancellation.accepted)
         return cancellation.signal_exit_code
-    _report_problems(driver_id, row)
+    _report_termination_problems(driver_id, row)
     if row["state"] == "KILLED" and cancellation.number:
         return cancellation.signal_exit_code
     if on_end:
@@ -225,7 +227,7 @@ def follow_driver(
     return driver_exit_code(row)
 
 
-def _report_problems(driver_id: str, row: Mapping[str, Any]) -> None:
+def _report_termination_problems(driver_id: str, row: Mapping[str, Any]) -> None:
     """Report why a terminated driver did not succeed, and whether an attempt may still be running."""
     if row["state"] != "FINISHED" and row.get("message"):
         print_stderr_if_open(f"{driver_id}: {row['message']}")
@@ -261,10 +263,10 @@ def _stream_driver_output(
         time.sleep(seconds)
 
     def write_and_scan_output(stream: str, data: bytes) -> None:
-        line.prepare_for_output(stream, data)
+        line.erase_before_output(stream, data)
         _write_driver_output(stream, data)
         if stream == "stderr":
-            progress.scan_stderr(reader.process.attempt, data)
+            progress.scan_stderr_for_failure_cause(reader.process.attempt, data)
 
     def poll_progress() -> None:
         progress.poll_driver_if_due()
@@ -282,7 +284,7 @@ def _stream_driver_output(
             progress.report_state_change,
             cancellation.has_kill_wait_expired,
             on_poll=poll_progress,
-            longest_wait_s=display.longest_wait_s if display else math.inf,
+            longest_wait_s=display.max_update_interval_s if display else math.inf,
         )
     except Refused as error:
         reader.problem = str(error)

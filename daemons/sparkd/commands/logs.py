@@ -62,11 +62,11 @@ def run(argv: list[str]) -> int:
         (args.stream,) if args.stream else logs.STREAMS,
         args.tail,
     )
-    first = reader.pin_attempt()
+    first = reader.pin_driver_attempt()
     if first.unavailable and not args.follow:
         raise Failure(replace_control_characters(first.message))
     if args.follow:
-        reader.client.outlast_outages()
+        reader.client.disable_leader_timeout()
         reader.follow_output()
     else:
         reader.copy_existing_output()

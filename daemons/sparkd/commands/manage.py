@@ -167,7 +167,7 @@ def _fetch_stderr_excerpt(client: Client, driver_id: str) -> tuple[str, str]:
     return "\n".join(replace_control_characters(line.expandtabs(4)) for line in text.splitlines()), found.cause
 
 
-def _print_notices(row: Mapping[str, Any]) -> None:
+def _print_driver_warnings(row: Mapping[str, Any]) -> None:
     """Print the warnings that the driver has reported."""
     from ..core import diagnosis
 
@@ -176,7 +176,7 @@ def _print_notices(row: Mapping[str, Any]) -> None:
         print("\nWarnings:", *map(replace_control_characters, messages), sep="\n")
 
 
-def _print_failure(client: Client, row: Mapping[str, Any]) -> None:
+def _print_failure_diagnosis(client: Client, row: Mapping[str, Any]) -> None:
     """Print the diagnosis, and then the excerpt of stderr if the driver has failed."""
     from ..core import diagnosis
 
@@ -217,7 +217,7 @@ def run_status_command(argv: list[str]) -> int:
     if args.wait:
         from ..client.rest import wait_until_ended
 
-        client.outlast_outages()
+        client.disable_leader_timeout()
         row = wait_until_ended(client, args.id, lambda state: print_stderr(f"{args.id} {state}"))
     if args.json:
         print_json(row)
@@ -225,8 +225,8 @@ def run_status_command(argv: list[str]) -> int:
         from .progress_display import query_progress_fields
 
         print(_format_driver_details(row if args.no_progress else row | query_progress_fields(client, args.id)), flush=True)
-        _print_notices(row)
-        _print_failure(client, row)
+        _print_driver_warnings(row)
+        _print_failure_diagnosis(client, row)
     return 0 if not args.wait or row["state"] == "FINISHED" else 1
 
 

@@ -13,7 +13,7 @@ from ..coordination.zookeeper import layout, snapshot_files
 from ..coordination.zookeeper.client import Bridge
 from ..coordination.zookeeper.short_session import run_in_session
 from ..settings import RecoverySettings
-from ..util.master_names import select_masters
+from ..util.master_names import match_master_urls
 from .common import Failure, UsageError, add_patience_option, create_command_parser, print_json, replace_control_characters
 
 FORGET_EPILOG = """After ZooKeeper has lost its data, a master waits for all masters that it has recorded. If one of them stays absent,
@@ -31,11 +31,11 @@ def forget_master(argv: list[str]) -> int:
     options.add_argument("masters", nargs="*", metavar="HOST[:PORT]", help="the removed masters; without any, list the recorded masters")
     options.add_argument("--json", action="store_true", help="print the output as JSON")
     args = options.parse_args(argv)
-    directory = _load_settings(args.properties_file).state_dir
+    directory = _load_zookeeper_mode_settings(args.properties_file).state_dir
     recorded = snapshot_files.read_store_json(directory).masters
     forgotten: set[str] = set()
     for name in args.masters:
-        urls = select_masters(recorded, name)
+        urls = match_master_urls(recorded, name)
         if not urls:
             raise Failure(
                 replace_control_characters(
@@ -44,7 +44,7 @@ def forget_master(argv: list[str]) -> int:
             )
         forgotten.update(urls)
     if forgotten:
-        snapshot_files.forget_masters(directory, forgotten)
+        snapshot_files.remove_seen_masters(directory, forgotten)
     if args.json:
         print_json({"forgotten": sorted(forgotten), "masters": sorted(recorded - forgotten)})
     else:
@@ -62,7 +62,7 @@ def reset_master(argv: list[str]) -> int:
     options.add_argument("--cluster-id", required=True, metavar="ID", help="the cluster to delete, as shown by `sparkd epoch show`")
     add_patience_option(options, "how long to wait for ZooKeeper", 10.0)
     args = options.parse_args(argv)
-    settings = _load_settings(args.properties_file)
+    settings = _load_zookeeper_mode_settings(args.properties_file)
     record = snapshot_files.read_store_json(settings.state_dir)
     if record.cluster_id and record.cluster_id != args.cluster_id:
         raise Failure(f"--cluster-id {args.cluster_id}: this master belongs to cluster {record.cluster_id}; pass that id to delete it")
@@ -78,7 +78,7 @@ def _create_parser(name: str, description: str, epilog: str) -> argparse.Argumen
     return options
 
 
-def _load_settings(properties_file: str) -> RecoverySettings:
+def _load_zookeeper_mode_settings(properties_file: str) -> RecoverySettings:
     """Return the settings of this host's master. Raises UsageError for another recovery mode or another account."""
     settings = load_recovery_settings(["--properties-file", properties_file] if properties_file else [], os.environ)
     if settings.mode != "ZOOKEEPER":

@@ -49,7 +49,7 @@ def split_long_message(message: str, columns: int) -> list[str]:
     return [line for part in parts for line in wrapper.wrap(part)]
 
 
-def _truncate_after_executor_shortage(warning: str, application: Mapping[str, Any]) -> str:
+def _stable_part_of_warning(warning: str, application: Mapping[str, Any]) -> str:
     """Cut a warning after its sentence about missing executors, because the rest changes while other jobs start and finish."""
     if not application.get("executor_shortage"):
         return warning
@@ -93,7 +93,7 @@ class Progress:
     def _report_application_warning(self, row: Mapping[str, Any]) -> None:
         """Report a new warning about the driver's application. The submission has already reported a warning about the submitted size."""
         warning = row.get("warning", "") if row.get("applications") else ""
-        reason = _truncate_after_executor_shortage(warning, row.get("last_application") or {})
+        reason = _stable_part_of_warning(warning, row.get("last_application") or {})
         if reason and reason != self._warning:
             self._report_wrapped_message(f"sparkd submit: warning: {warning}")
         self._warning = reason
@@ -112,7 +112,7 @@ class Progress:
         if row.get("state") != "FAILED":  # The closing lines of a failed driver have this message.
             self._warn_once(row.get("executor_failure", ""))
 
-    def scan_stderr(self, attempt: int | None, data: bytes) -> None:
+    def scan_stderr_for_failure_cause(self, attempt: int | None, data: bytes) -> None:
         """Report a new cause of failures in the next bytes of an attempt's stderr."""
         if attempt != self._stderr_attempt:
             self._stderr_attempt = attempt

@@ -34,7 +34,7 @@ class ProgressDisplay:
         self._problem = ""
 
     @property
-    def longest_wait_s(self) -> float:
+    def max_update_interval_s(self) -> float:
         """The longest time that the caller should wait for output between calls of `update_progress`."""
         return TERMINAL_POLL_S if self._line.on_terminal else math.inf
 

@@ -78,7 +78,7 @@ def run(argv: list[str]) -> int:
 
     settings = load_recovery_settings(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
     from ..coordination import backup_io
-    from ..coordination.backup import is_restored_from_backup, report_missing_uploads
+    from ..coordination.backup import describe_missing_uploads, is_restored_from_backup
     from ..uploads.store import stored_hashes, uploads_directory
 
     if args.what == "export":
@@ -92,7 +92,7 @@ def run(argv: list[str]) -> int:
     outcome = (
         ["this backup is already restored: the store is unchanged"] if already_restored else _import_backup(settings, backup, before, args)
     )
-    missing = report_missing_uploads(before if already_restored else backup, stored_hashes(uploads_directory(settings)))
+    missing = describe_missing_uploads(before if already_restored else backup, stored_hashes(uploads_directory(settings)))
     _print_backup_summary(
         backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application, missing_uploads=missing
     )

@@ -30,12 +30,12 @@ def reset_worker(argv: list[str]) -> int:
     if args.json and not args.check:
         raise UsageError("--json requires --check")
     from ..processes import drain_file
-    from ..processes.control_dir import archive_control_dir, find_layout
+    from ..processes.control_dir import archive_control_dir, find_worker_directories
     from ..processes.disk import staged_files_sweep
     from ..processes.files import Lock, WorkDirError
     from ..processes.orphan_scan import restore_live_shim_files
 
-    layout = find_layout(Path(args.work_dir), _configured_state_dir())
+    layout = find_worker_directories(Path(args.work_dir), _configured_state_dir())
     if args.check:
         _print_worker_state(layout, args.json)
         return 0
@@ -56,11 +56,11 @@ def reset_worker(argv: list[str]) -> int:
             )
         # Delete the stored commands of drivers and executors, because they may contain secrets.
         staged_files_sweep.prune_control_files_for_reset(layout)
-        drain_request = drain_file.read_mode(layout)
+        drain_request = drain_file.read_maintenance_mode(layout)
         kept = archive_control_dir(layout)
         if drain_request:  # Keep the drain request across the reset, because the host is still in maintenance.
             layout.create_directories()
-            drain_file.write_mode(layout, drain_request)
+            drain_file.write_maintenance_mode(layout, drain_request)
     finally:
         lock.release_lock()
     print(f"the worker was reset; its old journal is in {kept}")
@@ -109,7 +109,7 @@ async def _list_or_stop_processes(runs: Path, end: bool) -> list[str]:
     found = []
     for path in sorted(runs.glob("*/*/*/")):
         run = Run(path)
-        if await run.read_exit_or_attach() is not None:
+        if await run.read_exit_or_start_monitoring() is not None:
             continue
         if end:
             run.terminate()

@@ -36,7 +36,7 @@ def run(argv: list[str]) -> int:
         return start_runs(args)
     client = create_client(args)
     actions: dict[str, tuple[Callable[[str], text.Row], Callable[[text.Row], list[str]]]] = {
-        "show": (client.schedule, text.describe_details),
+        "show": (client.schedule, text.format_schedule_details),
         "pause": (client.pause_schedule, text.describe_pause),
         "resume": (partial(client.resume_schedule, rewind=args.rewind), text.describe_resumption),
         "delete": (client.delete_schedule, text.describe_deletion),

@@ -23,9 +23,9 @@ def start_runs(args: argparse.Namespace) -> int:
         raise UsageError("--follow prints the output of a single run; to wait for a range or for --failed, pass --wait")
     request_id = new_request_id()
     if args.follow:
-        from .follow import follow_driver
+        from .follow import start_and_follow_driver
 
-        return follow_driver(partial(create_client, args), partial(_start_single_run, args, request_id), request_id)
+        return start_and_follow_driver(partial(create_client, args), partial(_start_single_run, args, request_id), request_id)
     client = create_client(args)
     accepted = _request_runs(client, args, request_id)
     if args.wait:
@@ -50,7 +50,7 @@ def _request_runs(client: Client, args: argparse.Namespace, request_id: str) -> 
         if _selects_several_runs(args) or args.arguments or args.wait:
             raise
         accepted = send()  # A leader of 0.7.0 has no queue, but can start a single run.
-    client.outlast_outages()
+    client.disable_leader_timeout()
     if accepted["id"] and not _selects_several_runs(args):
         print_stderr_if_open(f"sparkd schedule: Started {args.name} for {accepted['scheduled_time']}.")
     elif accepted["count"]:

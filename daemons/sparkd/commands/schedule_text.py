@@ -80,7 +80,7 @@ def format_run_count(count: int, adjective: str = "") -> str:
     return f"{count} {adjective}run{'' if count == 1 else 's'}"
 
 
-def describe_details(row: Row) -> list[str]:
+def format_schedule_details(row: Row) -> list[str]:
     """Return a schedule's fields, its submission, its notes and its history."""
     from ..schedules.submission import format_cli_option
 
@@ -165,11 +165,11 @@ def describe_cancellation(row: Row) -> list[str]:
 
 def describe_resumption(row: Row) -> list[str]:
     """Return the result of a resumption."""
-    lines = [f"The schedule {row['name']} is active. Its next run is on {_format_next_run_time(row)}.", *describe_past_occurrences(row)]
+    lines = [f"The schedule {row['name']} is active. Its next run is on {_format_next_run_time(row)}.", *describe_omitted_or_due_run(row)]
     return [*lines, row["warning"]] if row["warning"] else lines
 
 
-def describe_past_occurrences(row: Row) -> list[str]:
+def describe_omitted_or_due_run(row: Row) -> list[str]:
     """Return what a deployment or a resumption does with the occurrences that have not started."""
     if row["omitted_time"]:
         command = f"sparkd schedule run {row['name']} --for {row['omitted_time']}"

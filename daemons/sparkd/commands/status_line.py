@@ -73,7 +73,7 @@ class StatusLine:
         finally:
             self.erase()
 
-    def prepare_for_output(self, stream: str, data: bytes) -> None:
+    def erase_before_output(self, stream: str, data: bytes) -> None:
         """Prepare for `data`, which is about to be written to "stdout" or "stderr"."""
         if not data:
             return
@@ -111,7 +111,7 @@ class _MessageStream:
         self._line = line
 
     def write(self, text: str) -> int:
-        self._line.prepare_for_output("stderr", text.encode(errors="replace"))
+        self._line.erase_before_output("stderr", text.encode(errors="replace"))
         return self._stream.write(text)
 
     def __getattr__(self, name: str) -> Any:

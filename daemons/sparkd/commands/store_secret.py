@@ -38,12 +38,12 @@ def run(argv: list[str]) -> int:
     except (files.FileProblem, UnicodeDecodeError) as error:
         raise UsageError(f"the old secret in {args.old_secret_file} cannot be read: {error}") from None
 
-    async def admit_both_secrets(bridge: Bridge, location: StoreLocation) -> None:
+    async def grant_access_to_both_secrets(bridge: Bridge, location: StoreLocation) -> None:
         await bridge.add_auth_secret(old_secret)
         await _apply_acl(bridge, location)
 
     # An ACL admits every secret of the session that sets it, so only a second session can remove the old secret.
-    asyncio.run(run_in_session(settings, args.patience, admit_both_secrets))
+    asyncio.run(run_in_session(settings, args.patience, grant_access_to_both_secrets))
     asyncio.run(run_in_session(settings, args.patience, _apply_acl))
     print("the old secret no longer gives access to the state store")
     return 0

@@ -32,7 +32,7 @@ def require_linux() -> None:
         )
 
 
-def _parse_cluster_shape(args: Any) -> Shape:
+def _parse_cluster_options(args: Any) -> Shape:
     from ..config.values import parse_memory_mb
     from ..up import Shape, UpError
 
@@ -172,7 +172,7 @@ def run(argv: list[str]) -> int:
     from ..localcluster.zookeeper import MissingDependency
     from ..up import LocalCluster, Ports, UpError
 
-    shape = _parse_cluster_shape(args)
+    shape = _parse_cluster_options(args)
     events = EventPrinter()
     stop = threading.Event()
     own = not args.dir

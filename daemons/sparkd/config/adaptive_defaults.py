@@ -62,7 +62,7 @@ def is_turned_off(properties: Mapping[str, str], key: str) -> bool:
     return properties.get(key, "").strip().lower() == "false"
 
 
-def keeps_cached_blocks(properties: Mapping[str, str]) -> bool:
+def migrates_cached_blocks(properties: Mapping[str, str]) -> bool:
     """Return whether a released executor's blocks move to a remaining executor. An absent property has its recommended value."""
     if _KILL_TIMEOUT in properties or any(is_turned_off(properties, key) for key in _MIGRATION_KEYS):
         return False
@@ -74,7 +74,7 @@ def default_max_result_size_mb(heap_mb: int) -> int:
     return max(DEFAULT_RESULT_SIZE_MB, heap_mb // 2)
 
 
-def local_master_cores(properties: Mapping[str, str], driver_cores: int, heap_mb: int) -> int:
+def cores_for_driver_memory_limit(properties: Mapping[str, str], driver_cores: int, heap_mb: int) -> int:
     """Return the number of cores for which a driver's memory limit is sized: its share of a worker, but at least its own cores."""
     core_mb = Record.parse(properties[PROPERTY]).core_mb
     if not core_mb:
@@ -83,7 +83,7 @@ def local_master_cores(properties: Mapping[str, str], driver_cores: int, heap_mb
     return max(driver_cores, math.ceil(limit_mb / core_mb))
 
 
-def compute_adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str | None]:
+def compute_adapted_properties(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str | None]:
     """Return the properties that adapt the recorded defaults to a job. None removes a property.
 
     `submitted` has the keys that did not come from the cluster.
@@ -105,13 +105,13 @@ def compute_adjustments(properties: Mapping[str, str], submitted: Collection[str
 
 def adapt_defaults(defaults: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
     """Return `defaults`, adapted to the `settings` that will override them."""
-    properties = {**defaults, **compute_adjustments({**defaults, **settings}, settings)}
+    properties = {**defaults, **compute_adapted_properties({**defaults, **settings}, settings)}
     return {key: value for key, value in properties.items() if value is not None}
 
 
 def _adapted_value(key: str, properties: Mapping[str, str]) -> str | None:
     if key == CACHED_TIMEOUT:
-        return properties[key] if keeps_cached_blocks(properties) else None
+        return properties[key] if migrates_cached_blocks(properties) else None
     if key == RESULT_SIZE:
         return f"{default_max_result_size_mb(memory_limits.parse_memory_mb(properties.get(DRIVER_MEMORY, '')))}m"
     return _adapted_partition_count(key, properties)

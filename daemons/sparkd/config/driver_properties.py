@@ -47,7 +47,7 @@ def master_addresses(url: str) -> list[str]:
     return [item.strip() for item in url.removeprefix(MASTER_SCHEME).split(",")] if url.startswith(MASTER_SCHEME) else []
 
 
-def extend_master_url(url: str, other: str) -> str:
+def merge_master_urls(url: str, other: str) -> str:
     """Return the master URL `url`, extended with the masters in the URL `other`.
 
     If the two URLs have no master in common, they are assumed to describe different clusters, and `url` is returned unchanged.

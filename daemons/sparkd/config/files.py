@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from ..shared import text_files
-from ..shared.secret_keys import Secret, is_harmless_value, redact
+from ..shared.secret_keys import Secret, is_common_non_secret_value, redact
 from . import limits
 from .quoting import split_quoted_words
 
@@ -212,7 +212,7 @@ def parse_java_options(text: str, name: str) -> tuple[dict[str, tuple[str, str]]
         for option in inside:
             if option.startswith("-D"):
                 key, _, value = option[2:].partition("=")
-                properties[key] = (Secret(value) if hidden and not is_harmless_value(value) else value, where)
+                properties[key] = (Secret(value) if hidden and not is_common_non_secret_value(value) else value, where)
             else:
                 others.append(option)
     return properties, others

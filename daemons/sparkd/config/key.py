@@ -17,7 +17,7 @@ Compared = Literal["as Apache's", "better", "refused", "warned about"]
 
 
 class Field(str):
-    """A key's default, read from the field of a settings class. `ParsedConfig.values_by_field` assigns the key's value to that field.
+    """A key's default, read from the field of a settings class. `ParsedConfig.settings_class_arguments` fills in that field.
 
     The default is displayed with `unit`: "s" for a field in seconds, "k" or "m" for a field in bytes.
     """

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from ..core.schedule_records import validate_schedule_name
-from ..shared.health import is_heartbeat_url
+from ..shared.health import is_valid_heartbeat_url
 from .files import FileProblem, read_private_text
 
 
@@ -16,7 +16,7 @@ def read_named_urls(path: Path) -> dict[str, str]:
         words = line.split()
         if not words or words[0].startswith("#"):
             continue
-        if len(words) != 2 or validate_schedule_name(words[0]) or not is_heartbeat_url(words[1]) or words[0] in urls:
+        if len(words) != 2 or validate_schedule_name(words[0]) or not is_valid_heartbeat_url(words[1]) or words[0] in urls:
             raise FileProblem(f"{path}, line {number}: expected NAME URL, with a unique name and an http:// or https:// URL")
         urls[words[0]] = words[1]
     return urls

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from ..shared.secret_keys import REDACTION_KEY, is_secret, matches_redaction, redact
+from ..shared.secret_keys import REDACTION_KEY, is_secret, matches_redaction_pattern, redact
 from .driver_properties import PATH_KEYS
 
 #: These properties describe one submission, or the worker decides them.
@@ -102,7 +102,7 @@ def is_sensitive_property(key: str, value: str, pattern: str) -> bool:
     if key == REDACTION_KEY:
         return is_secret(key, value)
     text = _AZURE_CONTAINER.sub(r"\1", value)
-    return is_secret(key, value) or redact(text) != text or matches_redaction(pattern, key, value) or _may_be_credential(key, value)
+    return is_secret(key, value) or redact(text) != text or matches_redaction_pattern(pattern, key, value) or _may_be_credential(key, value)
 
 
 def _may_be_credential(key: str, value: str) -> bool:

@@ -82,7 +82,7 @@ class Properties:
         self.values.pop(key, None)
         self.sources.pop(key, None)
 
-    def apply_adjustments(self, changes: Mapping[str, str | None]) -> None:
+    def set_or_remove_adapted_properties(self, changes: Mapping[str, str | None]) -> None:
         """Apply the changes that adapt the cluster's defaults to a job. None removes a property."""
         for key, value in changes.items():
             if value is None:
@@ -118,10 +118,10 @@ def inherit_cluster_defaults(submitted: Mapping[str, str], defaults: Mapping[str
     properties = Properties()
     properties.override_properties({key: value for key, value in defaults.items() if is_inheritable(key)}, CLUSTER_SOURCE)
     properties.override_properties(submitted, SUBMISSION_SOURCE)
-    properties.apply_adjustments(sizes.size_property_adjustments(properties.values, submitted))
+    properties.set_or_remove_adapted_properties(sizes.size_property_adjustments(properties.values, submitted))
     if native_engine.is_enabled_for_job(properties.values):
-        properties.apply_adjustments(sizes.native_off_heap_properties(properties.values, submitted))
-    properties.apply_adjustments(adaptive_defaults.compute_adjustments(properties.values, submitted))
+        properties.set_or_remove_adapted_properties(sizes.native_off_heap_properties(properties.values, submitted))
+    properties.set_or_remove_adapted_properties(adaptive_defaults.compute_adapted_properties(properties.values, submitted))
     if DRIVER_MEMORY in properties.values:
         properties.values[DRIVER_MEMORY] = driver_properties.normalize_heap_size(
             properties.values[DRIVER_MEMORY], properties.driver_memory_mb()

@@ -35,20 +35,20 @@ def read_web_tls_files(found: ParsedConfig) -> TlsFiles | None:
         return None
     if found.role == "worker" and not found.parsed_value(keys.WEB_CA_FILE):
         found.record_error(keys.WEB_KEY_FILE, f"needs {keys.WEB_CA_FILE}, because a worker verifies the leader's client certificate")
-    return _validate_tls_files(found, keys.WEB_CA_FILE, keys.WEB_KEY_FILE)
+    return _validated_tls_files(found, keys.WEB_CA_FILE, keys.WEB_KEY_FILE)
 
 
 def read_zookeeper_tls_files(found: ParsedConfig) -> TlsFiles | None:
     """Return the TLS files for ZooKeeper, or None if connections to ZooKeeper are unencrypted."""
     if found.parsed_value(keys.ZOOKEEPER_TLS):
-        return _validate_tls_files(found, keys.ZOOKEEPER_CA_FILE, keys.ZOOKEEPER_KEY_FILE)
+        return _validated_tls_files(found, keys.ZOOKEEPER_CA_FILE, keys.ZOOKEEPER_KEY_FILE)
     if not found.is_set_explicitly(keys.ZOOKEEPER_TLS):
         for name in (keys.ZOOKEEPER_CA_FILE, keys.ZOOKEEPER_KEY_FILE):
             _warn_if_set_without_effect(found, name, keys.ZOOKEEPER_TLS)
     return None
 
 
-def validate_users_file(found: ParsedConfig) -> Path | None:
+def validated_users_file_path(found: ParsedConfig) -> Path | None:
     """Return the file that lists the web UI's users, or None if no login is required."""
     path = _configured_path(found, keys.USERS_FILE)
     if path is None:
@@ -90,7 +90,7 @@ def read_oidc_settings(found: ParsedConfig) -> OidcSettings | None:
     for name in (oidc.AUDIENCE, keys.USERS_FILE):
         if not found.parsed_value(name):
             found.record_error(oidc.ISSUER, f"needs {name}")
-    return OidcSettings(**found.values_by_field(OidcSettings), ca_file=_configured_path(found, oidc.CA_FILE))
+    return OidcSettings(**found.settings_class_arguments(OidcSettings), ca_file=_configured_path(found, oidc.CA_FILE))
 
 
 def read_token_key(found: ParsedConfig) -> bytes:
@@ -118,7 +118,7 @@ def _warn_if_set_without_effect(found: ParsedConfig, name: str, needed: str) -> 
         found.notes.append(f"{name} (from {found.settings[name].source}) has no effect without {needed}")
 
 
-def _validate_tls_files(found: ParsedConfig, ca_name: str, key_name: str) -> TlsFiles:
+def _validated_tls_files(found: ParsedConfig, ca_name: str, key_name: str) -> TlsFiles:
     """Return the files that two keys name. Load them once, so that an unusable file prevents startup."""
     import ssl
 

@@ -69,7 +69,7 @@ class ParsedConfig:
         """Return a key's parsed value, or None if it is unset and has no default."""
         return self.settings[name].value
 
-    def values_by_field(self, owner: type) -> dict[str, Any]:
+    def settings_class_arguments(self, owner: type) -> dict[str, Any]:
         """Return the values of the keys that name a `Field` of `owner`, by field name. Unset and invalid values are omitted."""
         return {
             target.name: setting.value
@@ -213,19 +213,19 @@ def read_daemon_config(role: Role, argv: Sequence[str], environ: Mapping[str, st
         layers.append({key: (text, where) for key, text in defaults.items()})
     except files.FileProblem as error:
         raise ConfigError([str(error)]) from None
-    found = validate_layers(role, layers, env)
+    found = parse_config_layers(role, layers, env)
     found.arguments, found.notes, found.limits = arguments, [*notes, *found.notes], limits
     if not role_takes_arguments(role) and arguments:
         found.problems.append(f"{arguments[0]!r}: sparkd {role} takes flags only")
     return found
 
 
-def validate_layers(role: Role, layers: Sequence[Layer], env: Mapping[str, str]) -> ParsedConfig:
+def parse_config_layers(role: Role, layers: Sequence[Layer], env: Mapping[str, str]) -> ParsedConfig:
     """Parse and validate a daemon's keys, and collect the errors. Earlier layers take precedence over later layers."""
     layers = [_rename_deprecated_keys(layer) for layer in layers]
     found = ParsedConfig(role, {}, dict(env), [], [])
-    _parse_listed_keys(found, layers)
-    _parse_unlisted_keys(found, layers)
+    _parse_known_keys(found, layers)
+    _parse_wildcard_and_unknown_keys(found, layers)
     rejected = dict(find_auth_conflicts({name: setting.text for name, setting in found.settings.items()}))
     for name, reason in rejected.items():
         found.record_error(name, reason)
@@ -235,7 +235,7 @@ def validate_layers(role: Role, layers: Sequence[Layer], env: Mapping[str, str])
     return found
 
 
-def _parse_listed_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
+def _parse_known_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
     """Parse each key in this daemon's table, from the first layer that sets it or from its default."""
     for key in keys_for_role(found.role):
         if key.name.endswith("*"):
@@ -247,12 +247,12 @@ def _parse_listed_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
         _warn_about_precedence(found, key, layers)
 
 
-def _parse_unlisted_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
-    """Handle the properties that `_parse_listed_keys` has left, in order of their names."""
+def _parse_wildcard_and_unknown_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
+    """Handle the properties that `_parse_known_keys` has left, in order of their names."""
     names = {name for layer in layers for name in layer}
     for name in sorted(names - found.settings.keys()):
         text, source = next(layer[name] for layer in layers if name in layer)
-        _parse_unlisted_key(found, name, text, source)
+        _parse_wildcard_or_unknown_key(found, name, text, source)
 
 
 def _is_meant_for_applications(name: str, key: Key, layers: Sequence[Layer]) -> bool:
@@ -316,7 +316,7 @@ def _parse_and_store_setting(found: ParsedConfig, key: Key, name: str, text: str
     found.settings[name] = Setting(key, text, value, source)
 
 
-def _parse_unlisted_key(found: ParsedConfig, name: str, text: str, source: str) -> None:
+def _parse_wildcard_or_unknown_key(found: ParsedConfig, name: str, text: str, source: str) -> None:
     """Handle a property whose name is not in this daemon's table of keys.
 
     Parse it if it matches a wildcard key, reject it if it is a typo, and warn if it is a JVM property.

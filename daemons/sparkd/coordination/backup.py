@@ -195,7 +195,7 @@ def _decode_counters(raw: bytes) -> records.Decoded:
     return records.decode(raw, *COUNTERS)
 
 
-def report_missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> list[str]:
+def describe_missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> list[str]:
     """Return the report on the unfinished drivers and schedules that have an upload whose hash is not in `stored`.
 
     The report names up to `most` drivers.

@@ -36,7 +36,7 @@ def backup_file_name(cluster_id: str, time_s: float) -> str:
     return f"{datetime.fromtimestamp(time_s, UTC).strftime(_TIME_FORMAT)}-{cluster_id}.json"
 
 
-def list_files(directory: Path) -> list[BackupFile]:
+def list_backup_files(directory: Path) -> list[BackupFile]:
     """Return the backups of all cluster ids, newest first. Raises OSError."""
     backups = []
     for path in sorted(directory.iterdir(), reverse=True):
@@ -52,7 +52,7 @@ def list_files(directory: Path) -> list[BackupFile]:
 def newest_backup_age_s(directory: Path, now_s: float) -> float | None:
     """Return the age of the newest backup, or None if there is none or the directory cannot be read. This call blocks."""
     try:
-        backups = list_files(directory)
+        backups = list_backup_files(directory)
     except OSError:
         return None
     ages = [max(0.0, now_s - backup.time_s) for backup in backups if backup.time_s <= now_s + CLOCK_TOLERANCE_S]

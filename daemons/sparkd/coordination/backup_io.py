@@ -70,7 +70,11 @@ def restore_backup_to_store(
     Raises RestoreRejected, CoordinationError.
     """
     made_ms = now().wall_ms
-    wanted = records_with_backup_time(backup) if untouched else bootstrap.adjust_stale_records(backup.raws.items(), backup.made_ms, WHY)
+    wanted = (
+        records_with_backup_time(backup)
+        if untouched
+        else bootstrap.adjust_records_for_stale_restore(backup.raws.items(), backup.made_ms, WHY)
+    )
     if COUNTERS in wanted:  # This record marks the backup as restored, so it is written last.
         wanted[COUNTERS] = wanted.pop(COUNTERS)
     snapshot = Snapshot(backup.cluster_id, max(min_epoch_after_restore(backup, made_ms), above), 0, led=True, seen_ms=made_ms, raws=wanted)
@@ -101,7 +105,7 @@ async def _read_from_zookeeper(bridge: Bridge, place: layout.StoreLocation) -> B
     raws: dict[tuple[str, str], bytes] = {}
     for _ in range(MAX_READ_PASSES):
         made_ms = now().wall_ms
-        before = await _read_commit_position(bridge, place)
+        before = await _read_epoch_and_commit_version(bridge, place)
         raws = {}
         for kind in layout.KINDS:
             names = await _list_child_znodes(bridge, place.record_kind_path(kind))
@@ -111,7 +115,7 @@ async def _read_from_zookeeper(bridge: Bridge, place: layout.StoreLocation) -> B
                 for name, raw in zip(names, found, strict=True)
                 if raw is not None and _is_record_readable(kind, name, raw)
             }
-        if await _read_commit_position(bridge, place) == before:
+        if await _read_epoch_and_commit_version(bridge, place) == before:
             break
     raw = await bridge.read_data_if_exists(place.cluster_id_path)
     mark = epochs.decode_cluster_record(raw) if raw else epochs.ClusterIdRecord("")
@@ -128,7 +132,7 @@ def _is_record_readable(kind: str, name: str, raw: bytes) -> bool:
     return True
 
 
-async def _read_commit_position(bridge: Bridge, place: layout.StoreLocation) -> tuple[int, int]:
+async def _read_epoch_and_commit_version(bridge: Bridge, place: layout.StoreLocation) -> tuple[int, int]:
     try:
         raw, stat = await bridge.get_data_and_stat(place.commit_znode_path)
     except NoNode:

@@ -9,7 +9,7 @@ from ..core import schedule_records
 from . import files
 from .api import CoordinationError
 from .backup import LIMIT, Backup, BadBackup, decode, encode
-from .backup_directory import backup_file_name, list_files
+from .backup_directory import backup_file_name, list_backup_files
 
 #: A backup leaves this much space free, because ZooKeeper may share the disk, and extends its log in steps of 64 MiB.
 RESERVE_BYTES = 128 * 1024 * 1024
@@ -25,7 +25,7 @@ def save_and_rotate_backups(directory: Path, backup: Backup, keep: int) -> list[
     try:
         path = directory / backup_file_name(backup.cluster_id, backup.made_ms / 1000)
         _write_verified_backup(path, encode(backup))
-        return [f"saved {len(backup.raws)} records to {path}", *_delete_old_files(path, backup, keep)]
+        return [f"saved {len(backup.raws)} records to {path}", *_delete_superseded_backups(path, backup, keep)]
     finally:
         lock.release_lock()
 
@@ -49,11 +49,11 @@ def _write_verified_backup(path: Path, raw: bytes) -> None:
     files.sync_directory(path.parent)
 
 
-def _delete_old_files(new_path: Path, new: Backup, keep: int) -> list[str]:
+def _delete_superseded_backups(new_path: Path, new: Backup, keep: int) -> list[str]:
     """Delete the oldest files that the new backup supersedes, and return a report. Invalid files neither count nor are deleted."""
     report = []
     superseded = []
-    for file in list_files(new_path.parent):
+    for file in list_backup_files(new_path.parent):
         if file.path == new_path or file.cluster_id != new.cluster_id:
             continue
         try:

@@ -116,7 +116,9 @@ async def _read_zookeeper_state(bridge: Any, place: layout.StoreLocation) -> Sta
             state["unreadable"].append({"kind": "cluster", "id": place.cluster_id_path, "why": str(error)})
     state["epoch"] = layout.decode_commit_znode(commit or b"")[2]
     line = layout.sort_in_election_order(await list_child_znodes(place.election_path))
-    found = [layout.decode_latch(raw) for raw in await bridge.read_znodes([f"{place.election_path}/{name}" for name in line]) if raw]
+    found = [
+        layout.decode_master_address(raw) for raw in await bridge.read_znodes([f"{place.election_path}/{name}" for name in line]) if raw
+    ]
     state["masters"] = [address.url for address in found if address]
     state["leader"] = state["masters"][0] if state["masters"] else ""
     state["set_aside"] = [f"{place.quarantine_path}/{name}" for name in await list_child_znodes(place.quarantine_path)]

@@ -59,7 +59,7 @@ class LeasedEngine(Engine, Generic[AnyTerm]):
         """Return the remaining lease time in seconds, or 0.0 if this master is not the leader."""
         return self._lease.remaining_lease_s(self.clock()) if self._term is not None else 0.0
 
-    def _describe_term(self) -> dict[str, object]:
+    def _term_status_fields(self) -> dict[str, object]:
         """Return the fields of `describe` that concern the current term."""
         term = self._term
         return {

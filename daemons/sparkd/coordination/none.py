@@ -114,6 +114,6 @@ class NoneEngine(LeasedEngine[Term]):
             "connected": self._term is not None,
             "latch": str(self.counter.lock.path),
             "session": "",
-            **self._describe_term(),
+            **self._term_status_fields(),
             "last_commit_ms": round(self._last_commit_ms, 3),
         }

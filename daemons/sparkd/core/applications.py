@@ -23,7 +23,7 @@ from .events import (
     RequestExecutors,
     UnregisterApplication,
 )
-from .ownership import scope_key_to_owner
+from .ownership import prefix_key_with_owner
 from .resources import build_resource_request, format_resource_addresses, to_hashable_amounts, validate_resource_amounts
 from .scheduling import queues
 from .scheduling.queues import Size
@@ -77,7 +77,7 @@ def register(cluster: ClusterState, event: RegisterApplication, now: Now) -> Non
     """Register an application. A repeated registration from the same address gets the existing application id."""
     description = event.description
     why = _validate_description(description) or attempts.past_attempt_rejection_reason(cluster, description)
-    address = scope_key_to_owner(description.owner, description.address)
+    address = prefix_key_with_owner(description.owner, description.address)
     known = cluster.application_at.get(address) if address else None
     if not why and known is not None and cluster.applications[known].description.payload != description.payload:
         # The address is already registered, but with a different application description. A new driver has therefore replaced the old
@@ -104,7 +104,7 @@ def register(cluster: ClusterState, event: RegisterApplication, now: Now) -> Non
     application = Application(app_id, number, description, now.wall_ms)
     application.profiles = {description.profile.id: description.profile}
     application.targets = {description.profile.id: description.initial_executors}
-    full = "" if why else limits.admit_application(cluster, application, now)
+    full = "" if why else limits.make_space_or_reject_application(cluster, application, now)
     if why or full:
         cluster.counters["refused_applications"] += 1
         cluster.queue_outgoing_message(Answer(event.token, False, why or full, full=bool(full)))
@@ -148,7 +148,7 @@ def _custom_resource_record_bytes(profiles: Iterable[ResourceProfile]) -> int:
     return sum(json_size_bytes(name) + 16 for profile in profiles for name in profile.resource_amounts)
 
 
-def handle_driver_confirmation(cluster: ClusterState, event: ApplicationConfirmed, now: Now) -> None:
+def handle_driver_failover_ack(cluster: ClusterState, event: ApplicationConfirmed, now: Now) -> None:
     """Record that the application's driver responded to this leader, so the application can get new executors again."""
     application = cluster.applications.get(event.app_id)
     if application is None:
@@ -164,7 +164,7 @@ def _mark_driver_responsive(cluster: ClusterState, application: Application, now
     if application.state is ApplicationState.UNKNOWN:
         kept = ApplicationEvent.CONFIRMED_RUNNING if application.executors else ApplicationEvent.CONFIRMED
         cluster.transition_application(application, kept, now)
-        _update_restart_capacity_claim(cluster, application)  # Stored by 0.3.0 or earlier: an application without a claim.
+        _record_cores_needed_on_restart(cluster, application)  # Stored by 0.3.0 or earlier: an application without a claim.
     if was_silent:
         sync_executor_demands(cluster, application)
 
@@ -216,10 +216,10 @@ def _finish_application(cluster: ClusterState, application: Application, event: 
     cluster.transition_application(application, event, now, why or event)
     application.message, application.ended_cores = why, application.cores_granted
     if event is ApplicationEvent.FINISHED:
-        backoff.on_application_finished(cluster, application)
+        backoff.keep_failures_blamed_on_workers(cluster, application)
     for profile_id in application.profiles:
         cluster.remove_executor_demand(application.id, profile_id)
-    cluster.start_waiting_for_exits(application.id, application.executors.values(), now)
+    cluster.hold_capacity_until_executors_exit(application.id, application.executors.values(), now)
     for executor in list(application.executors.values()):
         kill_executor(cluster, application, executor, now, executor_failures.application_finished_message(application.id))
     cluster.complete_application(application, now)
@@ -231,7 +231,7 @@ def _finish_application(cluster: ClusterState, application: Application, event: 
         elif len(worker.missed) < MISSED:
             worker.missed.append(application.id)
     # A new driver may listen at an unconfirmed application's address, and would exit on this notification. If the old driver responds
-    # later, `handle_driver_confirmation` notifies that driver.
+    # later, `handle_driver_failover_ack` notifies that driver.
     if is_confirmed and application.state is not ApplicationState.FINISHED:
         cluster.queue_outgoing_message(NotifyApplication(application.id, "removed", state=application.state, message=why))
 
@@ -272,10 +272,10 @@ def kill_executors(cluster: ClusterState, event: KillExecutors, now: Now) -> Non
         cluster.queue_outgoing_message(Answer(event.token, False, f"application {event.app_id} is unknown or has finished", event.app_id))
         return
     released = [application.executors[number] for number in dict.fromkeys(event.executor_ids) if number in application.executors]
-    until_s = cluster.start_waiting_for_exits(application.id, released, now)
+    until_s = cluster.hold_capacity_until_executors_exit(application.id, released, now)
     for executor in released:
         kill_executor(cluster, application, executor, now, "released by its application")
-    _update_restart_capacity_claim(cluster, application, shrink=True)
+    _record_cores_needed_on_restart(cluster, application, shrink=True)
     cluster.queue_outgoing_message(Answer(event.token, True, "", application.id))
     sync_executor_demands(cluster, application)
     for profile_id in application.profiles if until_s > now.boot_s else ():
@@ -287,10 +287,10 @@ def kill_executors(cluster: ClusterState, event: KillExecutors, now: Now) -> Non
 
 def kill_executor(cluster: ClusterState, application: Application, executor: Executor, now: Now, why: str) -> None:
     """Remove an executor from its application and kill it. Its resources stay in use until the worker reports the exit."""
-    _record_executor_end(cluster, application, executor, ExecutorEvent.KILLED, now, None, why)
+    _move_executor_to_history(cluster, application, executor, ExecutorEvent.KILLED, now, None, why)
     worker = cluster.workers.get(executor.worker_id)
     if worker is not None:
-        attempts.require_executor_exit_first(cluster, application, worker, executor.process_ref)
+        attempts.block_relaunch_until_executor_exit(cluster, application, worker, executor.process_ref)
         if worker.connected:
             cluster.queue_outgoing_message(EndProcess(executor.worker_id, executor.process_ref, why))
 
@@ -302,7 +302,7 @@ def find_executor_on_worker(cluster: ClusterState, ref: ProcessRef, worker: Work
     return executor if executor is not None and executor.worker_id == worker.id else None
 
 
-def apply_executor_report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
+def record_reported_executor_state(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
     """Apply a worker's report of an executor's state. Return False if the executor is obsolete and the worker must kill it.
 
     The reported state must be a key of REPORTS.
@@ -310,7 +310,7 @@ def apply_executor_report(cluster: ClusterState, worker: Worker, process: Proces
     executor = find_executor_on_worker(cluster, process.ref, worker)
     if executor is None:
         if not stale_restore.executor_postdates_snapshot(cluster, process, now):
-            attempts.require_executor_exit_first(cluster, cluster.find_application(process.ref.owner), worker, process.ref)
+            attempts.block_relaunch_until_executor_exit(cluster, cluster.find_application(process.ref.owner), worker, process.ref)
             return False
         if process.ref.owner not in cluster.applications:
             return True
@@ -355,7 +355,7 @@ def _handle_executor_exit(
     if unstarted or (failed and event is not ExecutorEvent.KILLED):
         cluster.counters["executor_failures"] += 1
     executor_failures.record_exit_cause(cluster, executor, worker, process)
-    _record_executor_end(cluster, application, executor, event, now, process.exit_code, process.message)
+    _move_executor_to_history(cluster, application, executor, event, now, process.exit_code, process.message)
     cluster.queue_outgoing_message(
         NotifyApplication(
             application.id,
@@ -371,7 +371,7 @@ def _handle_executor_exit(
     if failed and not caused_by_worker:
         if not worked:
             backoff.record_startup_failure(cluster, application, executor, now, process.message, own_fault=bool(process.over_limit))
-        _count_executor_failure(cluster, application, executor.profile_id, now)
+        _count_failure_and_enforce_limit(cluster, application, executor.profile_id, now)
     sync_executor_demands(cluster, application)
 
 
@@ -384,7 +384,7 @@ def _exclude_worker_after_failure(
         backoff.record_startup_failure(cluster, application, executor, now, why, own_fault=True)
 
 
-def _count_executor_failure(cluster: ClusterState, application: Application, profile_id: int, now: Now) -> None:
+def _count_failure_and_enforce_limit(cluster: ClusterState, application: Application, profile_id: int, now: Now) -> None:
     """Count an executor failure, and fail the application if its executors keep failing.
 
     The application fails after spark.deploy.maxExecutorRetries consecutive failures, provided that none of its executors is running. If
@@ -413,7 +413,7 @@ def _count_executor_failure(cluster: ClusterState, application: Application, pro
     _finish_application(cluster, application, ApplicationEvent.FAILED, now, why)
 
 
-def _record_executor_end(
+def _move_executor_to_history(
     cluster: ClusterState, application: Application, executor: Executor, event: ExecutorEvent, now: Now, exit_code: int | None, message: str
 ) -> None:
     application.remove_executor(executor)
@@ -499,7 +499,7 @@ def mark_executor_lost(
     cluster: ClusterState, application: Application, executor: Executor, now: Now, cause: str, keep_host_data: bool = False
 ) -> None:
     """Mark an executor as lost. Unless `keep_host_data` is true, its driver also discards the other shuffle data on that host."""
-    _record_executor_end(cluster, application, executor, ExecutorEvent.LOST, now, None, cause)
+    _move_executor_to_history(cluster, application, executor, ExecutorEvent.LOST, now, None, cause)
     cluster.queue_outgoing_message(
         NotifyApplication(
             application.id,
@@ -571,7 +571,7 @@ def sync_executor_demands(cluster: ClusterState, application: Application) -> No
             _hold_capacity_for_restart(cluster, application)
 
 
-def _update_restart_capacity_claim(cluster: ClusterState, application: Application, shrink: bool = False) -> None:
+def _record_cores_needed_on_restart(cluster: ClusterState, application: Application, shrink: bool = False) -> None:
     """Record the cores that an application's driver gets back after a restart. Lost executors do not reduce the claim."""
     description, driver = application.description, cluster.drivers.get(application.description.driver_id)
     if driver is not None and (driver.description.supervise or driver.description.forbids_overlapping_attempts):
@@ -674,7 +674,7 @@ def launch_executors(
     for worker in dict.fromkeys(worker for worker, _ in executors):
         cluster.update_worker_free_capacity(worker)
     cluster.transition_application(application, ApplicationEvent.GRANTED, now)
-    _update_restart_capacity_claim(cluster, application)
+    _record_cores_needed_on_restart(cluster, application)
     cluster.mark_record_changed("application", application.id)
     sync_executor_demands(cluster, application)
     return 1 + len(executors)
@@ -690,7 +690,7 @@ def _launch_executor(
     application.next_executor += 1
     application.add_executor(executor)
     worker.allocate_process_resources(executor.process_ref, cores, memory_mb, executor.resources)
-    backoff.record_trial_launch(cluster, worker, executor.process_ref)
+    backoff.mark_as_trial_if_worker_excluded(cluster, worker, executor.process_ref)
     cluster.mark_record_changed("executor", f"{application.id}.{executor.id}")
     cluster.log_transition(
         f"executor {executor.process_ref}",

@@ -40,7 +40,7 @@ def _confirm_attempt_ended(cluster: ClusterState, driver: Driver, attempt: Attem
     _reindex_and_mark_changed(cluster, driver)
 
 
-def apply_past_attempt_report(cluster: ClusterState, worker: Worker, process: ProcessReport) -> None:
+def record_reported_past_attempt(cluster: ClusterState, worker: Worker, process: ProcessReport) -> None:
     """Confirm the end of a past attempt if this report shows its exit."""
     driver = cluster.find_driver(process.ref.owner)
     attempt = driver.find_past_attempt(process.ref.number) if driver is not None else None
@@ -118,14 +118,14 @@ def past_attempt_rejection_reason(cluster: ClusterState, description: Applicatio
     return f"attempt {attempt.number} of {driver.id} was {'ended' if driver.state.is_final else 'replaced'} by the leader"
 
 
-def require_executor_exit_first(cluster: ClusterState, application: Application | None, worker: Worker, ref: ProcessRef) -> None:
+def block_relaunch_until_executor_exit(cluster: ClusterState, application: Application | None, worker: Worker, ref: ProcessRef) -> None:
     """Make the successor of an application's driver wait for a killed executor, whose tasks may still write."""
     driver = cluster.find_driver(application.description.driver_id) if application is not None else None
     if driver is not None and driver.description.forbids_overlapping_attempts and ref in worker.occupied:
         cluster.stopping[ref] = exclusive_name_key_or_id(driver), worker
 
 
-def require_worker_reports_first(cluster: ClusterState) -> None:
+def block_relaunch_until_workers_report(cluster: ClusterState) -> None:
     """Make successors wait for the workers of killed executors after a failover, because the executors' exits are not stored."""
     for application in cluster.completed_applications.values():
         if (driver := cluster.find_driver(application.description.driver_id)) and driver.description.forbids_overlapping_attempts:
@@ -162,7 +162,7 @@ def unconfirmed_attempts_warning(driver: Driver) -> str:
     if driver.description.exclusive:
         text += f" Until then, the name {driver.description.exclusive!r} stays in use."
     if driver.state.is_final or driver.kill_requested:
-        return f"{text} {give_up_advice(driver)}"
+        return f"{text} {lost_attempt_advice(driver)}"
     return f"{text} {_format_kill_command_hint('--lost-attempts', driver)} The job then continues, unless a replacement is waiting."
 
 
@@ -170,7 +170,7 @@ def _format_kill_command_hint(option: str, driver: Driver) -> str:
     return f"If you are sure that the attempt has ended, run `sparkd kill {option} {driver.id}`."
 
 
-def give_up_advice(driver: Driver) -> str:
+def lost_attempt_advice(driver: Driver) -> str:
     """Return the sentences that say how a lost attempt is given up, and whether the job then runs again."""
     description = driver.description
     if description.disconnect_timeout_s is None or driver.doubt:
@@ -196,7 +196,7 @@ def exclusive_name_holder_warning(cluster: ClusterState, driver: Driver) -> str:
     if holder.state.is_final or holder.state.is_queued or cluster.is_worker_connected(holder.worker_id):
         text = unconfirmed_attempts_warning(holder)
     else:
-        text = f"The worker of {holder.id} is not responding. {give_up_advice(holder)}"
+        text = f"The worker of {holder.id} is not responding. {lost_attempt_advice(holder)}"
     if text and driver.description.replace and holder.should_keep_running:
         return f"{holder.id} is not replaced yet, because its replacement must wait for a lost attempt. {text}"
     return text

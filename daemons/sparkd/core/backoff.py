@@ -90,7 +90,7 @@ def end_worker_exclusion(cluster: ClusterState, worker: Worker, why: str) -> Non
     cluster.update_worker_free_capacity(worker)
 
 
-def on_exclusion_deadline(cluster: ClusterState, worker_id: str) -> None:
+def end_exclusion_or_allow_trial(cluster: ClusterState, worker_id: str) -> None:
     """Handle the expired timer of a worker that is excluded from scheduling after failed process starts.
 
     An excluded worker must run one trial process before it gets normal work again. If a trial process is running on the worker, end the
@@ -106,7 +106,7 @@ def on_exclusion_deadline(cluster: ClusterState, worker_id: str) -> None:
     cluster.update_worker_free_capacity(worker)
 
 
-def record_trial_launch(cluster: ClusterState, worker: Worker, ref: ProcessRef) -> None:
+def mark_as_trial_if_worker_excluded(cluster: ClusterState, worker: Worker, ref: ProcessRef) -> None:
     """If the worker is excluded from scheduling, record this launch as the trial process that tests whether the worker has recovered.
 
     Call this before the worker's capacity is updated.
@@ -184,7 +184,7 @@ def _is_stable_on_other_worker(cluster: ClusterState, owner: tuple[str, int], wo
     return any(one.profile_id == owner[1] and one.worker_id != worker_id and is_executor_stable(one, now) for one in executors)
 
 
-def on_application_finished(cluster: ClusterState, application: Application) -> None:
+def keep_failures_blamed_on_workers(cluster: ClusterState, application: Application) -> None:
     """Keep a finished application's executor startup failures on record for the workers on which they happened.
 
     A failure is kept only if the application has running executors on other workers, which suggests that the worker was at fault.

@@ -44,13 +44,13 @@ class ClusterSecrets:
         self.accepted = tuple(accepted) if sent in accepted else (sent, *accepted)
         return (self.sent, self.accepted) != previous
 
-    def accepted_secrets_sent_first(self) -> tuple[bytes, ...]:
+    def accepted_secrets_current_first(self) -> tuple[bytes, ...]:
         """Return the accepted secrets, starting with the sent secret."""
         return (self.sent, *(secret for secret in self.accepted if secret != self.sent))
 
     def accepted_fingerprints(self) -> tuple[str, ...]:
         """Return the fingerprints of the accepted secrets, starting with the sent secret."""
-        return tuple(map(fingerprint, self.accepted_secrets_sent_first()))
+        return tuple(map(fingerprint, self.accepted_secrets_current_first()))
 
     def newest_fingerprint(self) -> str:
         """Return the fingerprint of the newest secret."""

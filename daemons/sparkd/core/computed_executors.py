@@ -28,7 +28,7 @@ def executor_from_properties(properties: Mapping[str, str], default_cores: int |
     if has_computed_cores:
         requested = replace(requested, cores=max(requested.cores, sizes.cores_for_custom_resources(computed, properties)))
     amounts = memory_limits.parse_non_heap_amounts(properties, "executor")
-    size = sizes.fit_executor_size(
+    size = sizes.fit_executor_to_job_settings(
         computed, requested, sizes.parse_count_property(properties, "spark.cores.max") or default_cores or 0, amounts
     )
     return ComputedExecutor(
@@ -61,7 +61,7 @@ def resize_resource_profile(profile: ResourceProfile, executor: ComputedExecutor
 def scale_down_to_cores(executor: ComputedExecutor, cores: int) -> ComputedExecutor:
     """Return an executor with fewer cores, whose computed memory is smaller in proportion."""
     heap_mb = max(executor.heap_mb * cores // executor.cores, sizes.SMALL_HEAP_MB)
-    return _lower_computed_memory(replace(executor, cores=cores), heap_mb, executor.overhead_mb * cores // executor.cores)
+    return _reduce_auto_sized_memory(replace(executor, cores=cores), heap_mb, executor.overhead_mb * cores // executor.cores)
 
 
 def shrink_to_capacity(executor: ComputedExecutor, capacity: Size) -> ComputedExecutor:
@@ -89,10 +89,10 @@ def shrink_to_capacity(executor: ComputedExecutor, capacity: Size) -> ComputedEx
 def _scale_memory_to_percent(executor: ComputedExecutor, percent: int) -> ComputedExecutor:
     """Return an executor with a percentage of its computed memory. Each core keeps the smallest heap with which Spark starts."""
     heap_mb = max(executor.heap_mb * percent // 100, sizes.MIN_HEAP_MB * executor.cores)
-    return _lower_computed_memory(executor, heap_mb, executor.overhead_mb * percent // 100)
+    return _reduce_auto_sized_memory(executor, heap_mb, executor.overhead_mb * percent // 100)
 
 
-def _lower_computed_memory(executor: ComputedExecutor, heap_mb: int, overhead_mb: int) -> ComputedExecutor:
+def _reduce_auto_sized_memory(executor: ComputedExecutor, heap_mb: int, overhead_mb: int) -> ComputedExecutor:
     """Lower the computed parts of an executor's memory. The overhead keeps Spark's usual share of the heap."""
     if executor.has_computed_heap:
         executor = replace(executor, heap_mb=min(executor.heap_mb, heap_mb))

@@ -150,7 +150,7 @@ def driver_memory_limit_message(message: str, is_command: bool, memory: ProcessM
     return f"{message}. {_suggest_larger_size('--memory ', memory.heap_mb, memory.largest_fitting_heap_mb)}".removesuffix(".")
 
 
-def proven_exit_cause(status: int | None, message: str, over_limit: bool, memory: ProcessMemory) -> str:
+def describe_out_of_memory_exit(status: int | None, message: str, over_limit: bool, memory: ProcessMemory) -> str:
     """Return the text that follows an executor's name if its exit proves a lack of memory, or ""."""
     if over_limit:
         return f"was killed for exceeding its memory limit. {_append_overhead_advice(_MEMORY_ADVICE, 'executor', memory)}"
@@ -162,7 +162,7 @@ def proven_exit_cause(status: int | None, message: str, over_limit: bool, memory
     return ""
 
 
-def possible_exit_cause(status: int | None, memory: ProcessMemory) -> str:
+def describe_suspected_exit_cause(status: int | None, memory: ProcessMemory) -> str:
     """Return the text that follows an executor's name if its exit only suggests a lack of memory or disk space, or ""."""
     if status == EXIT_SIGKILL:
         advice = _append_executor_heap_advice(_HOST_ADVICE, memory)

@@ -31,7 +31,7 @@ from .entities import Driver, Worker, truncate_message
 from .events import ClearCompleted, KillAllDrivers, KillDriver, SubmitDriver, UnregisterApplication
 from .explain import fit as explain_fit
 from .explain import waiting
-from .ownership import scope_key_to_owner
+from .ownership import prefix_key_with_owner
 from .resources import validate_resource_amounts
 from .scheduling import queues
 from .scheduling.reservations import FIRST_EXECUTOR_S
@@ -101,7 +101,7 @@ def check_submission(cluster: ClusterState, description: DriverDescription, defa
         return Answer(0, False, why)
     driver = _create_driver(cluster, description, "", now)
     warning = explain_fit.driver_cannot_run_warning(cluster, driver, ())
-    return Answer(0, True, "Nothing was submitted.", warning=warning, note=explain_fit.submission_size_note(cluster, driver, defaults))
+    return Answer(0, True, "Nothing was submitted.", warning=warning, note=explain_fit.executor_sizing_note(cluster, driver, defaults))
 
 
 def _normalize_description(description: DriverDescription) -> DriverDescription:
@@ -131,7 +131,7 @@ def _create_driver(cluster: ClusterState, description: DriverDescription, reques
     driver_id = ids.generate_driver_id(cluster.policy, now.wall_ms, number, lambda taken: cluster.find_driver(taken) is not None)
     if cluster.policy.driver_id_as_app_name:
         description = replace(description, properties={**description.properties, "spark.app.name": driver_id})
-    return Driver(driver_id, number, description, now.wall_ms, request_id=scope_key_to_owner(description.owner, request_id))
+    return Driver(driver_id, number, description, now.wall_ms, request_id=prefix_key_with_owner(description.owner, request_id))
 
 
 def _check_exclusive_name(cluster: ClusterState, driver: Driver, token: int) -> Answer | None:
@@ -150,7 +150,7 @@ def _check_exclusive_name(cluster: ClusterState, driver: Driver, token: int) -> 
 
 def _check_queue_and_store_limits(cluster: ClusterState, driver: Driver, token: int, now: Now) -> Answer | None:
     """Return a rejection if the queue or the store is full."""
-    why = limits.admit_driver(cluster, driver, now)
+    why = limits.make_space_or_reject_driver(cluster, driver, now)
     return Answer(token, False, why, full=True) if why else None
 
 
@@ -239,7 +239,7 @@ def stop_timed_out_driver(cluster: ClusterState, driver_id: str, now: Now) -> No
         _set_timeout_timer(cluster, driver, now, TIMEOUT_SLACK_S)
 
 
-def resume_after_failover(cluster: ClusterState, driver: Driver, now: Now) -> None:
+def restore_timers_after_failover(cluster: ClusterState, driver: Driver, now: Now) -> None:
     """Restore an active driver's timers and its claim after a failover. Nothing is stored."""
     _set_timeout_timer(cluster, driver, now, 0.0 if driver.state.is_queued else REPORT_WAIT_S)
     follows = driver.description.forbids_overlapping_attempts and (
@@ -315,18 +315,18 @@ def _kill_active_driver(cluster: ClusterState, driver: Driver, event: KillDriver
 def kill_all(cluster: ClusterState, event: KillAllDrivers, now: Now) -> None:
     """Start killing all active drivers.
 
-    Drivers are killed in batches, and `process_bulk_request_batch` processes the remaining batches later.
+    Drivers are killed in batches, and `run_next_kill_and_clear_batch` processes the remaining batches later.
     """
     cluster.bulk.to_kill, cluster.bulk.killed_by = deque(cluster.drivers), truncate_message(event.by)
     cluster.bulk.answers.append(Answer(event.token, True, "Kill request for all drivers submitted"))
     if len(cluster.bulk.answers) == 1:
-        process_bulk_request_batch(cluster, now)
+        run_next_kill_and_clear_batch(cluster, now)
 
 
 def start_clearing_history(cluster: ClusterState, event: ClearCompleted) -> None:
     """Start deleting completed drivers and applications (REST clear).
 
-    `process_bulk_request_batch` processes the remaining batches later.
+    `run_next_kill_and_clear_batch` processes the remaining batches later.
     """
     cluster.bulk.old_drivers, cluster.bulk.old_applications = deque(cluster.completed_drivers), deque(cluster.completed_applications)
     cluster.bulk.answers.append(Answer(event.token, True, ""))
@@ -334,12 +334,12 @@ def start_clearing_history(cluster: ClusterState, event: ClearCompleted) -> None
         _clear_next_history_batch(cluster)
 
 
-def process_bulk_request_batch(cluster: ClusterState, now: Now) -> None:
+def run_next_kill_and_clear_batch(cluster: ClusterState, now: Now) -> None:
     """Process one batch of the unfinished `killall` and `clear` requests."""
     allowance = KILLS_PER_STEP
     while cluster.bulk.to_kill and allowance > 0:
         driver_id = cluster.bulk.to_kill.popleft()
-        allowance -= cluster.usage.record_rewrite_cost("driver", driver_id)
+        allowance -= cluster.usage.cost_of_rewriting_record("driver", driver_id)
         if driver := cluster.drivers.get(driver_id):
             driver.killed_by = driver.killed_by or cluster.bulk.killed_by
             _request_kill(cluster, driver, now)
@@ -370,21 +370,21 @@ def _request_kill(cluster: ClusterState, driver: Driver, now: Now, why: str = ""
         cluster.queue_outgoing_message(EndProcess(worker.id, driver.process_ref, why or KILL_REASON))
 
 
-def apply_driver_report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
+def record_reported_driver_state(cluster: ClusterState, worker: Worker, process: ProcessReport, now: Now) -> bool:
     """Apply a worker's report of a driver attempt, and return whether the worker should keep the process running.
 
     The reported state must be a key of REPORTS.
     """
     event = REPORTS[process.state]
-    attempts.apply_past_attempt_report(cluster, worker, process)
+    attempts.record_reported_past_attempt(cluster, worker, process)
     driver = cluster.drivers.get(process.ref.owner) or stale_restore.adopt_driver(cluster, worker, process, now)
     if driver is None:
         return False
     if driver.doubt:
-        stale_restore.resolve_uncertain_driver(cluster, driver, worker, process)
+        stale_restore.confirm_restored_driver(cluster, driver, worker, process)
     current = process.ref == driver.process_ref and driver.worker_id == worker.id
     if current and not driver.state.is_queued:
-        _apply_current_attempt_report(cluster, driver, worker, process, event, now)
+        _dispatch_current_attempt_report(cluster, driver, worker, process, event, now)
         return event is not DriverEvent.STARTED or process.ref == driver.process_ref
     lost = driver.state is DriverState.RELAUNCHING and process.ref.number == driver.attempt - 1 and driver.lost_on == worker.id
     if lost and event is DriverEvent.FINISHED and not _was_application_killed_first(cluster, driver, process):
@@ -414,23 +414,23 @@ def _was_application_killed_first(cluster: ClusterState, driver: Driver, process
     )
 
 
-def _apply_current_attempt_report(
+def _dispatch_current_attempt_report(
     cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now
 ) -> None:
     if process.resources and not driver.resources:  # Stored by 0.1.0 or earlier: a record without resources.
         driver.resources = process.resources
         cluster.mark_record_changed("driver", driver.id)
     if event is DriverEvent.STARTED:
-        _handle_driver_running(cluster, driver, worker, process, now)
+        _record_driver_running(cluster, driver, worker, process, now)
     elif event is DriverEvent.NOT_STARTED:
-        _handle_failed_start(cluster, driver, worker, process, now)
+        _requeue_after_failed_start(cluster, driver, worker, process, now)
     elif event is DriverEvent.LOST_SUPERVISED:
-        _handle_interrupted_attempt(cluster, driver, worker, process, now)
+        _relaunch_or_end_interrupted_driver(cluster, driver, worker, process, now)
     else:
-        _handle_driver_exit(cluster, driver, worker, process, event, now)
+        _retry_or_complete_driver(cluster, driver, worker, process, event, now)
 
 
-def _handle_driver_running(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _record_driver_running(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Record that a driver is running. A supervised driver that keeps failing moves to another worker."""
     new_run = process.runs > driver.runs
     follows_failure = process.runs > 1 or (driver.backoff_s and driver.description.supervise)
@@ -441,7 +441,7 @@ def _handle_driver_running(cluster: ClusterState, driver: Driver, worker: Worker
     _copy_run_details_from_report(driver, process)
     driver.confirmed = True
     backoff.start_trial_timer(cluster, worker, driver.process_ref, now)
-    _update_running_message(driver, process, new_run)
+    _set_or_clear_delay_message(driver, process, new_run)
     cluster.transition_driver(driver, DriverEvent.STARTED, now, f"attempt {driver.attempt} is running on {worker.id}")
     if new_run:
         # Store that the driver has started. A worker can lose its own record of started processes. Without this write, the next leader
@@ -452,7 +452,7 @@ def _handle_driver_running(cluster: ClusterState, driver: Driver, worker: Worker
         relaunch(cluster, driver, now, cause, ended=False, backoff_s=min(process.backoff_s, crash_loop.MAX_BACKOFF_S))
 
 
-def _update_running_message(driver: Driver, process: ProcessReport, new_run: bool) -> None:
+def _set_or_clear_delay_message(driver: Driver, process: ProcessReport, new_run: bool) -> None:
     """Set the driver's message to the reason for a delay, or clear an outdated message."""
     if process.backoff_s and process.exit_code is None:  # No log has the reason for a failed start.
         driver.message = process.message
@@ -462,10 +462,10 @@ def _update_running_message(driver: Driver, process: ProcessReport, new_run: boo
         driver.message = ""
 
 
-def _handle_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _requeue_after_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Exclude a worker that could not start a driver, and queue the driver again, unless a kill was requested."""
     if driver.kill_requested:
-        _handle_driver_exit(cluster, driver, worker, process, DriverEvent.NEVER_STARTED, now)
+        _retry_or_complete_driver(cluster, driver, worker, process, DriverEvent.NEVER_STARTED, now)
         return
     backoff.exclude_worker(cluster, worker, process.message or "it could not start a driver", now, user=driver.description.owner)
     driver.unstarted += 1
@@ -476,7 +476,7 @@ def _handle_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, 
         cluster.enqueue_driver(driver, now.boot_s + backoff.backoff_delay_s(driver.unstarted))
 
 
-def _handle_interrupted_attempt(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+def _relaunch_or_end_interrupted_driver(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Relaunch a driver that its worker can no longer run, or treat the report as an exit."""
     if process.evicted:
         _flag_if_timed_out(driver, now)
@@ -484,10 +484,10 @@ def _handle_interrupted_attempt(cluster: ClusterState, driver: Driver, worker: W
         relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
     else:
         event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
-        _handle_driver_exit(cluster, driver, worker, process, event, now)
+        _retry_or_complete_driver(cluster, driver, worker, process, event, now)
 
 
-def _handle_driver_exit(
+def _retry_or_complete_driver(
     cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now
 ) -> None:
     """Retry or complete a driver whose current attempt has ended."""
@@ -553,7 +553,7 @@ def _copy_run_details_from_report(driver: Driver, process: ProcessReport) -> Non
         driver.last_exit_code = process.exit_code
 
 
-def _explain_never_started(cluster: ClusterState, driver: Driver) -> str:
+def _explain_why_never_started(cluster: ClusterState, driver: Driver) -> str:
     """Return the part of a timed-out driver's message that says why the driver was still queued."""
     subject = "it never started" if driver.attempt == 1 else f"attempt {driver.attempt} never started"
     why = explain_fit.explain_why_job_cannot_run(cluster, cluster.job_of_driver(driver)) or waiting.waiting_reason(cluster, driver.id)
@@ -570,7 +570,7 @@ def _complete_driver(
         event = DriverEvent.TIMED_OUT
         message = cause = f"timed out {driver.description.timeout_s:.10g} s after its submission"
         message += "" if ended else "; the result is unknown, because its worker had not reported an exit"
-        message += f"; {_explain_never_started(cluster, driver)}" if driver.state.is_queued else ""
+        message += f"; {_explain_why_never_started(cluster, driver)}" if driver.state.is_queued else ""
     if driver.description.forbids_overlapping_attempts or not ended:
         _unregister_driver_applications(cluster, driver, now, ended)
     failed = event in (DriverEvent.FAILED, DriverEvent.ERROR, DriverEvent.TIMED_OUT) or driver.runs > 1
@@ -711,7 +711,7 @@ def reassign_to_new_worker_id(cluster: ClusterState, worker: Worker, processes: 
             or driver.worker_id == worker.id
         ):
             continue
-        # Skip a driver whose state is uncertain after a snapshot restore. `stale_restore.resolve_uncertain_driver` assigns such a driver to
+        # Skip a driver whose state is uncertain after a snapshot restore. `stale_restore.confirm_restored_driver` assigns such a driver to
         # a worker later.
         if driver.doubt:
             continue
@@ -795,11 +795,11 @@ def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> i
     driver.message = ""
     driver.resources = worker.choose_resource_addresses(driver.description.resource_amounts)
     worker.allocate_process_resources(driver.process_ref, *driver.cores_and_memory_mb, driver.resources)
-    backoff.record_trial_launch(cluster, worker, driver.process_ref)
+    backoff.mark_as_trial_if_worker_excluded(cluster, worker, driver.process_ref)
     cluster.update_worker_free_capacity(worker)
     cluster.counters["launched_drivers"] += 1
     cluster.queue_outgoing_message(_build_launch_command(driver))
-    return cluster.usage.record_rewrite_cost("driver", driver.id)
+    return cluster.usage.cost_of_rewriting_record("driver", driver.id)
 
 
 def make_schedulable(cluster: ClusterState, driver_id: str) -> None:

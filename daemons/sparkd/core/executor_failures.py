@@ -29,13 +29,13 @@ def record_exit_cause(cluster: ClusterState, executor: Executor, worker: Worker,
     if profile is not None and profile.computed is not None:  # The executor can be smaller than its profile.
         profile = replace(profile, memory_mb=executor.memory_mb, heap_mb=executor.heap_mb or profile.heap_mb)
     memory = _executor_memory_sizes(cluster, application, profile, executor.cores, process)
-    cause = _proven_exit_cause(process, memory)
+    cause = _describe_out_of_memory_exit(process, memory)
     if not cause and not application.executor_failure:
-        cause = diagnosis.possible_exit_cause(to_java_exit_status(process.exit_code), memory)
+        cause = diagnosis.describe_suspected_exit_cause(to_java_exit_status(process.exit_code), memory)
     _store_failure_message(cluster, application, worker, process, cause)
 
 
-def record_late_exit_cause(cluster: ClusterState, worker: Worker, process: ProcessReport) -> None:
+def record_exit_cause_after_app_end(cluster: ClusterState, worker: Worker, process: ProcessReport) -> None:
     """Record a proven cause for a finished application. A task's error can end the application before the executor has exited."""
     application = cluster.completed_applications.get(process.ref.owner)
     if application is None:
@@ -47,10 +47,10 @@ def record_late_exit_cause(cluster: ClusterState, worker: Worker, process: Proce
             and ended.message == application_finished_message(application.id)
         ):
             memory = _executor_memory_sizes(cluster, application, _single_resource_profile(application), ended.cores, process)
-            _store_failure_message(cluster, application, worker, process, _proven_exit_cause(process, memory))
+            _store_failure_message(cluster, application, worker, process, _describe_out_of_memory_exit(process, memory))
 
 
-def last_failure_for_driver(driver: Driver, applications: Sequence[Application]) -> str:
+def last_executor_failure_of_driver(driver: Driver, applications: Sequence[Application]) -> str:
     """Return the executor failure of the last of a driver's applications, or "" if that application belongs to an earlier attempt."""
     if not applications or (driver.attempt > 1 and applications[-1].registered_ms < driver.launched_ms):
         return ""
@@ -99,8 +99,8 @@ def _executor_memory_sizes(
     return memory_sizes.executor_memory_sizes(cluster, application, profile, cores)
 
 
-def _proven_exit_cause(process: ProcessReport, memory: diagnosis.ProcessMemory) -> str:
-    return diagnosis.proven_exit_cause(to_java_exit_status(process.exit_code), process.message, bool(process.over_limit), memory)
+def _describe_out_of_memory_exit(process: ProcessReport, memory: diagnosis.ProcessMemory) -> str:
+    return diagnosis.describe_out_of_memory_exit(to_java_exit_status(process.exit_code), process.message, bool(process.over_limit), memory)
 
 
 def _store_failure_message(cluster: ClusterState, application: Application, worker: Worker, process: ProcessReport, cause: str) -> None:

@@ -50,13 +50,13 @@ def _has_uploads(description: DriverDescription) -> bool:
     return bool(description.uploads)
 
 
-def _needs_worker_job_options(description: DriverDescription) -> bool:
+def _needs_job_options_feature(description: DriverDescription) -> bool:
     return description.forbids_overlapping_attempts or description.grace_s is not None
 
 
-def _needs_host_defaults(description: DriverDescription) -> bool:
+def _needs_cluster_defaults_feature(description: DriverDescription) -> bool:
     # A plain jar must not wait for this feature, because the cluster may have only Apache's workers.
-    needs_sparkd = description.kind != "jvm" or _has_uploads(description) or _needs_worker_job_options(description)
+    needs_sparkd = description.kind != "jvm" or _has_uploads(description) or _needs_job_options_feature(description)
     return description.inherits_cluster_defaults and needs_sparkd
 
 
@@ -71,8 +71,8 @@ def _uses_native_engine(description: DriverDescription) -> bool:
 #: The features from the oldest to the newest. A daemon that announces a feature also has the earlier features.
 FEATURES = (
     Feature(UPLOADS, "uploaded files", on_masters=False, needs_worker=_has_uploads),
-    Feature(JOB_OPTIONS, "--retries, --exclusive and --grace-period", on_masters=True, needs_worker=_needs_worker_job_options),
-    Feature(DEFAULTS, "the cluster's defaults", on_masters=True, needs_worker=_needs_host_defaults),
+    Feature(JOB_OPTIONS, "--retries, --exclusive and --grace-period", on_masters=True, needs_worker=_needs_job_options_feature),
+    Feature(DEFAULTS, "the cluster's defaults", on_masters=True, needs_worker=_needs_cluster_defaults_feature),
     Feature(DISCONNECT_TIMEOUTS, "--disconnect-timeout", on_masters=True, needs_worker=_has_disconnect_timeout),
     Feature(SCHEDULES, "schedules", on_masters=True, needs_worker=None),
     Feature(BACKFILLS, "backfills, notifications and date formats", on_masters=True, needs_worker=None),

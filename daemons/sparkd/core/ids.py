@@ -49,7 +49,7 @@ def sanitize_name_for_id(name: str) -> str:
     return _UNSAFE.sub("-", re.sub(r"\s+", "", name.lower())).strip(".-")[:100]
 
 
-def used_id_slot_and_hash(app_id: str) -> tuple[int, str]:
+def evicted_app_id_record_and_hash(app_id: str) -> tuple[int, str]:
     """Return the number of the `forgotten-N` store record that remembers this application id, and the short hash stored there."""
     digest = hashlib.sha256(app_id.encode(errors="replace")).digest()
     return NAME_SLOTS[digest[0]], digest[1:6].hex()

@@ -37,7 +37,7 @@ RECENT_MS = 60_000
 RESULT_BYTES = 4 * 1024
 
 
-def admit_driver(cluster: ClusterState, driver: Driver, now: Now) -> str:
+def make_space_or_reject_driver(cluster: ClusterState, driver: Driver, now: Now) -> str:
     """Make space for a new driver by evicting completed entries if necessary. Return the reason for rejecting it, or "" if it fits."""
     policy, user = cluster.policy, user_of_driver(driver.description)
     if 0 < policy.max_queued_per_user <= (queued := len(cluster.turns.queued.get(user, ()))):
@@ -50,14 +50,14 @@ def admit_driver(cluster: ClusterState, driver: Driver, now: Now) -> str:
             f"The queue is full: {len(cluster.driver_queue)} drivers are queued, and {MAX_QUEUED_DRIVERS_KEY} is "
             f"{policy.max_queued_drivers}. Submit again after queued drivers have started, kill some of them, or raise the limit."
         )
-    limit = policy.max_store_bytes - _unused_application_reserve(cluster)
+    limit = policy.max_store_bytes - _free_bytes_reserved_for_apps(cluster)
     if cluster.usage.total + LARGEST_RECORD <= limit:
         return ""
     size = record_size_bytes(driver)
     return "" if _evict_history(cluster, limit - size, now) else _store_full_message(cluster, "driver", size)
 
 
-def admit_application(cluster: ClusterState, application: Application, now: Now) -> str:
+def make_space_or_reject_application(cluster: ClusterState, application: Application, now: Now) -> str:
     """Make space for a new application by evicting completed entries if necessary. Return the reason for rejecting it, or ""."""
     limit = cluster.policy.max_store_bytes
     if cluster.usage.total + LARGEST_RECORD <= limit:
@@ -65,12 +65,12 @@ def admit_application(cluster: ClusterState, application: Application, now: Now)
     size = record_size_bytes(application)
     return (
         ""
-        if size <= _unused_application_reserve(cluster) or _evict_history(cluster, limit - size, now)
+        if size <= _free_bytes_reserved_for_apps(cluster) or _evict_history(cluster, limit - size, now)
         else _store_full_message(cluster, "application", size)
     )
 
 
-def _unused_application_reserve(cluster: ClusterState) -> int:
+def _free_bytes_reserved_for_apps(cluster: ClusterState) -> int:
     return max(0, int(cluster.policy.max_store_bytes * APPLICATIONS_SHARE) - cluster.usage.by_category[Category.APPLICATIONS])
 
 

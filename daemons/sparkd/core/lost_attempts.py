@@ -54,7 +54,7 @@ def give_up_lost_attempts(cluster: ClusterState, event: GiveUpLostAttempts, now:
         cluster.queue_outgoing_message(Answer(event.token, False, drivers.NO_SUCH_DRIVER.format(event.driver_id), event.driver_id))
         return
     if driver.doubt:
-        message = f"The state of {driver.id} is uncertain after a restore. {attempts.give_up_advice(driver)}"
+        message = f"The state of {driver.id} is uncertain after a restore. {attempts.lost_attempt_advice(driver)}"
         cluster.queue_outgoing_message(Answer(event.token, False, message, driver.id))
         return
     numbers = attempts.lost_attempt_numbers(cluster, driver)

@@ -76,7 +76,7 @@ def executor_memory_limit_mb(application: Application) -> int | None:
     return memory_limits.executor_memory_mb(application.shrunk or application.description.profile, max(1, *cores))
 
 
-def unshared_checkpoint_warning(workers: Mapping[str, Worker], application: Application) -> str:
+def host_local_checkpoint_warning(workers: Mapping[str, Worker], application: Application) -> str:
     """Return a warning if an application's stream keeps state in a checkpoint that is not shared, or ""."""
     usage = application_usage(workers, application)
     if usage is None or not usage.unshared_state:

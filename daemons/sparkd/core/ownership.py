@@ -23,7 +23,7 @@ CONNECT_USER = "spark-connect"
 ANY_QUEUE = "*"
 #: The entries of `User.grants`. Both services show the work of all users.
 HISTORY, CONNECT = "history", "connect"
-#: Separates the owner from the key in a result of `scope_key_to_owner`.
+#: Separates the owner from the key in a result of `prefix_key_with_owner`.
 SCOPE = "\t"
 
 
@@ -88,10 +88,10 @@ def may_read_work(client: Client, owner: str) -> bool:
 
 def may_kill_or_pause_work(client: Client, owner: str) -> bool:
     """Return whether a client may kill work that belongs to `owner`, and run, pause and resume that user's schedules."""
-    return may_change_work(client, owner) or _manages_owner(client, owner)
+    return is_owner_or_admin(client, owner) or _is_manager_of_owner(client, owner)
 
 
-def may_change_work(client: Client, owner: str) -> bool:
+def is_owner_or_admin(client: Client, owner: str) -> bool:
     """Return whether a client may change or delete work that belongs to `owner`, and read its arguments, settings and files."""
     return may_administer(client) or _is_owner(client, owner)
 
@@ -105,7 +105,7 @@ def _is_owner(client: Client, owner: str) -> bool:
     return client.role is Role.SUBMITTER and bool(owner) and client.name == owner
 
 
-def _manages_owner(client: Client, owner: str) -> bool:
+def _is_manager_of_owner(client: Client, owner: str) -> bool:
     return client.role is Role.SUBMITTER and bool(owner) and owner in client.manages
 
 
@@ -144,7 +144,7 @@ def run_as_user_name(owner: str) -> str:
     return owner or SHARED_USER
 
 
-def scope_key_to_owner(owner: str, key: str) -> str:
+def prefix_key_with_owner(owner: str, key: str) -> str:
     """Return a form of a request id or a driver's address that cannot equal any key of another user.
 
     Clients choose these keys, but cannot use the separator in them.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .ownership import SCOPE, scope_key_to_owner
+from .ownership import SCOPE, prefix_key_with_owner
 from .schedule_records import REQUEST_PREFIX as SCHEDULE_PREFIX
 
 #: The prefix of request ids that the master generates for Spark's RPC clients, which send no request id themselves. The full form is
@@ -13,7 +13,7 @@ RPC_PREFIX = "rpc-"
 class RequestIndex:
     """Request ids of active, completed and recently evicted drivers.
 
-    `add_request_id` and `remove_request_id` take ids that are scoped to the owner (see `scope_key_to_owner`).
+    `add_request_id` and `remove_request_id` take ids that are scoped to the owner (see `prefix_key_with_owner`).
     """
 
     def __init__(self) -> None:
@@ -24,24 +24,24 @@ class RequestIndex:
     def add_request_id(self, request_id: str, driver_id: str) -> None:
         """Add a request id, unless it is known already."""
         self._drivers.setdefault(request_id, driver_id)
-        stem, time_ms = _split_id_stem_and_time(request_id)
+        stem, time_ms = _split_id_prefix_and_timestamp(request_id)
         if stem:
             self._latest[stem] = max(time_ms, self._latest.get(stem, 0))
 
     def remove_request_id(self, request_id: str) -> None:
         """Remove a known request id."""
         del self._drivers[request_id]
-        stem, time_ms = _split_id_stem_and_time(request_id)
+        stem, time_ms = _split_id_prefix_and_timestamp(request_id)
         if stem and self._latest.get(stem) == time_ms:
             del self._latest[stem]
 
     def find_driver_id(self, request_id: str, owner: str = "") -> str | None:
         """Return the id of the driver that this request of `owner` created."""
-        return self._drivers.get(scope_key_to_owner(owner, request_id))
+        return self._drivers.get(prefix_key_with_owner(owner, request_id))
 
-    def latest_time_for_id_stem(self, stem: str, owner: str = "") -> int | None:
+    def latest_timestamp_for_id_prefix(self, stem: str, owner: str = "") -> int | None:
         """Return the greatest TIME among the request ids of `owner` that have the form STEM-TIME."""
-        return self._latest.get(scope_key_to_owner(owner, stem))
+        return self._latest.get(prefix_key_with_owner(owner, stem))
 
     def rpc_request_id(self, digest: str, now_ms: int, window_ms: int, owner: str = "") -> str:
         """Return a request id for a submission from a Spark RPC client. `digest` is a hash of the submission.
@@ -50,11 +50,11 @@ class RequestIndex:
         Otherwise return a new id.
         """
         stem = RPC_PREFIX + digest
-        latest_ms = self.latest_time_for_id_stem(stem, owner)
+        latest_ms = self.latest_timestamp_for_id_prefix(stem, owner)
         return f"{stem}-{latest_ms if latest_ms is not None and now_ms - latest_ms <= window_ms else now_ms}"
 
 
-def _split_id_stem_and_time(request_id: str) -> tuple[str, int]:
+def _split_id_prefix_and_timestamp(request_id: str) -> tuple[str, int]:
     if request_id.rpartition(SCOPE)[2].startswith((RPC_PREFIX, SCHEDULE_PREFIX)):
         stem, _, time_ms = request_id.rpartition("-")
         if time_ms.isascii() and time_ms.isdigit():

@@ -142,7 +142,7 @@ def validate_schedule_name(name: str) -> str:
     )
 
 
-def variables_kept_after_completion(description: DriverDescription) -> dict[str, str]:
+def env_vars_kept_after_completion(description: DriverDescription) -> dict[str, str]:
     """Return the variables that a completed driver keeps, so that a later leader can still add the run to its schedule's history."""
     names = (SCHEDULE_VARIABLE, TIME_VARIABLE, COMMIT_VARIABLE) if description.is_started_by_schedule else ()
     return {name: description.environment[name] for name in names if name in description.environment}

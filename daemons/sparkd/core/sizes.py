@@ -182,7 +182,9 @@ def cores_for_custom_resources(computed: ComputedSizes, properties: Mapping[str,
     return cores * min(*tasks, computed.worker_cores // cores) if tasks else 0
 
 
-def fit_executor_size(computed: ComputedSizes, requested: ProcessSize, core_limit: int, amounts: Mapping[str, int]) -> ProcessSize:
+def fit_executor_to_job_settings(
+    computed: ComputedSizes, requested: ProcessSize, core_limit: int, amounts: Mapping[str, int]
+) -> ProcessSize:
     """Return an executor that is within an application's core limit, and whose computed memory suits its other settings.
 
     `amounts` has the executor's other memory, as memory_limits.parse_non_heap_amounts returns it.
@@ -190,20 +192,20 @@ def fit_executor_size(computed: ComputedSizes, requested: ProcessSize, core_limi
     if requested.cores < 1 or requested.heap_mb < 1:
         return requested
     size = replace(requested, cores=core_limit) if 0 < core_limit < requested.cores else requested
-    fitted = _adapt_computed_memory(computed.executor, size, computed.worker_memory_for_cores_mb(size.cores), amounts)
+    fitted = _rescale_auto_sized_memory(computed.executor, size, computed.worker_memory_for_cores_mb(size.cores), amounts)
     has_computed_overhead = 0 < size.overhead_mb == computed.executor.overhead_mb
     has_one_executor = 0 < core_limit < 2 * size.cores
     if computed.has_limits and computed.executor.heap_mb and has_computed_overhead and not has_one_executor:
-        return _take_heap_from_overhead(computed, fitted, amounts)
+        return _shrink_overhead_for_larger_heap(computed, fitted, amounts)
     return fitted
 
 
-def _take_heap_from_overhead(computed: ComputedSizes, size: ProcessSize, amounts: Mapping[str, int]) -> ProcessSize:
+def _shrink_overhead_for_larger_heap(computed: ComputedSizes, size: ProcessSize, amounts: Mapping[str, int]) -> ProcessSize:
     """Keep the total memory of an executor with a larger heap, because computed executors fill their workers exactly.
 
     If less than Spark's usual overhead would remain, the job loses executors anyway, and Python keeps the whole overhead.
     """
-    usual = _adapt_computed_memory(
+    usual = _rescale_auto_sized_memory(
         computed.executor, replace(computed.executor, cores=size.cores), computed.worker_memory_for_cores_mb(size.cores), amounts
     )
     remaining_mb = usual.heap_mb + usual.overhead_mb - size.heap_mb
@@ -212,7 +214,7 @@ def _take_heap_from_overhead(computed: ComputedSizes, size: ProcessSize, amounts
     return size
 
 
-def _adapt_computed_memory(default: ProcessSize, size: ProcessSize, worker_mb: int, amounts: Mapping[str, int]) -> ProcessSize:
+def _rescale_auto_sized_memory(default: ProcessSize, size: ProcessSize, worker_mb: int, amounts: Mapping[str, int]) -> ProcessSize:
     """Adapt those parts of a process's memory that equal the default."""
     available_mb = worker_mb - memory_limits.off_heap_and_python_mb(size.cores, amounts)
     has_computed_overhead = 0 < size.overhead_mb == default.overhead_mb
@@ -275,7 +277,9 @@ def size_property_adjustments(properties: Mapping[str, str], submitted: Collecti
     # Spark rejects an executor with fewer cores than one task needs.
     cores = executor.cores if EXECUTOR_CORES in chosen else max(cores, parse_count_property(properties, TASK_CPUS))
     amounts = memory_limits.parse_non_heap_amounts(properties, "executor")
-    new_executor = fit_executor_size(computed, replace(executor, cores=cores), parse_count_property(properties, "spark.cores.max"), amounts)
+    new_executor = fit_executor_to_job_settings(
+        computed, replace(executor, cores=cores), parse_count_property(properties, "spark.cores.max"), amounts
+    )
 
     changes: dict[str, str | None] = {
         **new_executor.changed_spark_properties(executor, "executor"),
@@ -303,7 +307,7 @@ def native_off_heap_properties(properties: Mapping[str, str], submitted: Collect
         return changes
     off_heap_mb = int(heap_mb * NATIVE_SHARE)
     computed = ComputedSizes.parse_sizes_property(properties.get(PROPERTY, ""))
-    if computed and _is_computed_heap(computed, kind, heap_mb, submitted):
+    if computed and _is_heap_auto_sized(computed, kind, heap_mb, submitted):
         remaining_mb = max(heap_mb - off_heap_mb, min(heap_mb, MIN_HEAP_MB))
         off_heap_mb = heap_mb - remaining_mb
         changes[heap_key] = f"{remaining_mb}m"
@@ -312,7 +316,7 @@ def native_off_heap_properties(properties: Mapping[str, str], submitted: Collect
     return changes | {OFF_HEAP_SIZE: f"{max(off_heap_mb, MIN_OFF_HEAP_MB)}m"}
 
 
-def _is_computed_heap(computed: ComputedSizes, kind: str, heap_mb: int, submitted: Collection[str]) -> bool:
+def _is_heap_auto_sized(computed: ComputedSizes, kind: str, heap_mb: int, submitted: Collection[str]) -> bool:
     """Return whether the heap of a "driver" or an "executor" comes from the computed sizes."""
     if kind == "executor":
         return heap_mb == computed.executor.heap_mb
@@ -328,13 +332,13 @@ def _fit_driver_memory(computed: ComputedSizes, driver: ProcessSize, executor: P
         # The default memory is already a worker's share for several cores. Scaling it earlier would let a few cores fill the worker.
         covered_cores = math.ceil(computed.worker_cores * _occupied_worker_memory_mb(computed, default) / max(1, computed.worker_mb))
         default = replace(default, cores=min(driver.cores, max(default.cores, covered_cores)))
-        return _adapt_computed_memory(default, driver, available_mb, amounts)
+        return _rescale_auto_sized_memory(default, driver, available_mb, amounts)
     amounts.pop(memory_limits.OFF_HEAP, None)
     if computed.only_worker and executor.heap_mb != computed.executor.heap_mb:
         # The executor's heap was chosen and cannot shrink. Its computed overhead can.
         overhead_mb = 0 if executor.overhead_mb == computed.executor.overhead_mb else executor.overhead_mb
         available_mb -= _occupied_worker_memory_mb(computed, replace(executor, overhead_mb=overhead_mb))
-    return _adapt_computed_memory(replace(default, cores=driver.cores), driver, available_mb, amounts)
+    return _rescale_auto_sized_memory(replace(default, cores=driver.cores), driver, available_mb, amounts)
 
 
 def _occupied_worker_memory_mb(computed: ComputedSizes, size: ProcessSize) -> int:

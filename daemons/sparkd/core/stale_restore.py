@@ -138,7 +138,7 @@ def adopt_executor(cluster: ClusterState, worker: Worker, process: ProcessReport
     return executor
 
 
-def resolve_uncertain_driver(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport) -> None:
+def confirm_restored_driver(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport) -> None:
     """Use a worker's report to resolve a driver whose state is uncertain after a snapshot restore.
 
     The report is ignored if it describes an earlier launch (attempt) of the driver than the stored one.

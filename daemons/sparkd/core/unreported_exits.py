@@ -19,7 +19,7 @@ WORKER_RESTART_S = 5.0
 EXECUTOR_START_S = 30.0
 
 
-def executors_to_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
+def executors_needing_liveness_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
     """Return the ids of the executors whose state only their driver can report, by application id."""
     executor_ids: dict[str, list[int]] = {}
     for worker in cluster.workers.values():
@@ -32,7 +32,7 @@ def executors_to_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
     return executor_ids
 
 
-def replace_missing_executor(cluster: ClusterState, event: ExecutorMissing, now: Now) -> None:
+def mark_missing_executor_lost(cluster: ClusterState, event: ExecutorMissing, now: Now) -> None:
     """Mark an executor as lost, unless its worker has reconnected since the query."""
     application = cluster.applications.get(event.app_id)
     if application is None:
@@ -43,7 +43,7 @@ def replace_missing_executor(cluster: ClusterState, event: ExecutorMissing, now:
     cause = f"worker {executor.worker_id} is disconnected, and the executor is not registered with its driver"
     applications.mark_executor_lost(cluster, application, executor, now, cause, keep_host_data=True)
     # A network partition can hide a running executor from both the leader and the driver.
-    attempts.require_executor_exit_first(cluster, application, cluster.workers[executor.worker_id], executor.process_ref)
+    attempts.block_relaunch_until_executor_exit(cluster, application, cluster.workers[executor.worker_id], executor.process_ref)
     applications.sync_executor_demands(cluster, application)
 
 

@@ -6,8 +6,8 @@ from enum import Enum, auto
 
 #: Bytes that the store adds to a record's JSON: a header with the kind, the id and a checksum.
 HEADER_BYTES = 160
-#: A record's size is converted to work units for the scheduler's budget (see `StoreUsage.record_rewrite_cost`). Encoding and storing this
-#: many bytes takes about as long as writing one small record.
+#: A record's size is converted to work units for the scheduler's budget (see `StoreUsage.cost_of_rewriting_record`). Encoding and storing
+#: this many bytes takes about as long as writing one small record.
 BYTES_PER_WORK_UNIT = 8 * 1024
 
 
@@ -48,6 +48,6 @@ class StoreUsage:
         known = self._records.get((kind, record_id))
         return known[1] if known is not None else 0
 
-    def record_rewrite_cost(self, kind: str, record_id: str) -> int:
+    def cost_of_rewriting_record(self, kind: str, record_id: str) -> int:
         """Return the cost of rewriting a record, in units of one small record."""
         return 1 + self.record_size_bytes(kind, record_id) // BYTES_PER_WORK_UNIT

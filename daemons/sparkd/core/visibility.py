@@ -109,18 +109,20 @@ class _OwnWork(Cluster):
     def describe_executor_shortage(self, application: Application) -> str:
         return self._all.describe_executor_shortage(application)
 
-    def driver_executor_warning(self, driver_id: str, started: Sequence[Application], shows: Callable[[str], bool] | None = None) -> str:
+    def driver_no_executors_warning(
+        self, driver_id: str, started: Sequence[Application], shows: Callable[[str], bool] | None = None
+    ) -> str:
         return (
-            self._all.driver_executor_warning(driver_id, started, shows or self.is_entity_visible)
+            self._all.driver_no_executors_warning(driver_id, started, shows or self.is_entity_visible)
             if self.is_entity_visible(driver_id)
             else ""
         )
 
-    def application_executor_warning(self, application: Application, shows: Callable[[str], bool] | None = None) -> str:
-        return self._all.application_executor_warning(application, shows or self.is_entity_visible)
+    def application_no_executors_warning(self, application: Application, shows: Callable[[str], bool] | None = None) -> str:
+        return self._all.application_no_executors_warning(application, shows or self.is_entity_visible)
 
-    def oversized_job_warning(self, entity: Driver | Application, started: Sequence[Application]) -> str:
-        return self._all.oversized_job_warning(entity, started)
+    def job_cannot_run_warning(self, entity: Driver | Application, started: Sequence[Application]) -> str:
+        return self._all.job_cannot_run_warning(entity, started)
 
     def job_heap_sizes_mb(self, driver: Driver, started: Sequence[Application]) -> dict[str, int]:
         return self._all.job_heap_sizes_mb(driver, started)

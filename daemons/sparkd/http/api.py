@@ -58,12 +58,12 @@ from .responses import (
     BadBody,
     Handler,
     address_json,
+    build_after_commit_handler,
+    build_stepwise_after_commit_handler,
     epoch_json,
     json_response,
     parse_json,
     read_body,
-    respond_after_commit,
-    respond_in_steps_after_commit,
 )
 from .schedule_routes import ScheduleRoutes
 from .security import revocations
@@ -97,24 +97,26 @@ def error_response(text: str, status: int, **more: Json) -> web.Response:
 def add_master_api_routes(app: web.Application, daemon: MasterInterface) -> None:
     """Add the API routes under PREFIX."""
     api = _Api(daemon, get_or_create_pacer(app), get_or_create_progress_source(app, daemon))
-    app.cleanup_ctx.extend((api.hold_worker_sessions, api.uploads.run_in_background, LogSaver(daemon, api.uploads).run_in_background))
+    app.cleanup_ctx.extend(
+        (api.worker_sessions_context, api.uploads.retention_renewal_context, LogSaver(daemon, api.uploads).log_saving_context)
+    )
     uploaded = f"uploads/{{digest:{upload_rules.DIGEST.pattern}}}"
     for method, path, handler in (
         ("POST", "drivers", api.submit_driver),
         ("POST", "dry-run", api.dry_run_submission),
         ("GET", "jobs", api.list_jobs),
         ("GET", "drivers", api.list_drivers),
-        ("GET", "drivers/{id}", respond_after_commit(daemon, api.get_driver)),
+        ("GET", "drivers/{id}", build_after_commit_handler(daemon, api.get_driver)),
         ("GET", "drivers/{id}/files", api.get_driver_files),
         ("POST", "drivers/{id}/kill", api.kill_driver),
         ("GET", "workers", api.list_workers),
         ("GET", "applications", api.list_applications),
         ("POST", "applications/{id}/kill", api.kill_application),
-        ("GET", "explain/{id}", respond_in_steps_after_commit(daemon, api.explain_entity_state)),
+        ("GET", "explain/{id}", build_stepwise_after_commit_handler(daemon, api.explain_entity_state)),
         ("GET", "logs/{id}", api.get_logs),
         ("GET", "progress", api.get_job_progress),
-        ("GET", "schedules", respond_in_steps_after_commit(daemon, api.schedules.list_schedules)),
-        ("GET", "schedules/{name}", respond_after_commit(daemon, api.schedules.get_schedule)),
+        ("GET", "schedules", build_stepwise_after_commit_handler(daemon, api.schedules.list_schedules)),
+        ("GET", "schedules/{name}", build_after_commit_handler(daemon, api.schedules.get_schedule)),
         ("PUT", "schedules/{name}", api.schedules.deploy_schedule),
         ("DELETE", "schedules/{name}", api.schedules.delete),
         ("POST", "schedules/{name}/pause", api.schedules.pause),
@@ -122,7 +124,7 @@ def add_master_api_routes(app: web.Application, daemon: MasterInterface) -> None
         ("POST", "schedules/{name}/runs", api.schedules.request_runs),
         ("POST", "schedules/{name}/cancel", api.schedules.cancel_queued_runs),
         ("POST", "revocations", api.revoke_credential),
-        ("GET", "revocations", respond_after_commit(daemon, api.list_revocations)),
+        ("GET", "revocations", build_after_commit_handler(daemon, api.list_revocations)),
         ("GET", "uploads", api.get_upload_limits),
         ("POST", "uploads", api.uploads.handle_replication_request),
         ("GET", uploaded, api.uploads.serve_file),
@@ -130,7 +132,7 @@ def add_master_api_routes(app: web.Application, daemon: MasterInterface) -> None
         ("GET", "defaults", api.get_job_defaults),
         ("GET", "leader", api.get_leader),
         ("GET", "health", api.get_health_report),
-        ("GET", "state", respond_in_steps_after_commit(daemon, api.get_master_state)),
+        ("GET", "state", build_stepwise_after_commit_handler(daemon, api.get_master_state)),
     ):
         app.router.add_route(method, f"{PREFIX}/{path}", _wrap_with_error_responses(daemon, handler))
     app.router.add_route("*", "/sparkd/{rest:.*}", _handle_unknown_route)
@@ -167,7 +169,7 @@ async def _handle_unknown_route(request: web.Request) -> web.Response:
 
 
 class _Api:
-    _session: aiohttp.ClientSession  # Set at startup by `hold_worker_sessions`.
+    _session: aiohttp.ClientSession  # Set at startup by `worker_sessions_context`.
     _long_poll_session: aiohttp.ClientSession
 
     def __init__(self, daemon: MasterInterface, pacer: Pacer, progress: ProgressSource) -> None:
@@ -175,18 +177,18 @@ class _Api:
         self._pacer = pacer
         self._progress = progress
         self.uploads = Uploads(daemon)
-        self.schedules = ScheduleRoutes(daemon, self.uploads, self.require_leader_cluster, self._read_json_body)
+        self.schedules = ScheduleRoutes(daemon, self.uploads, self.cluster_state_or_raise_not_leader, self._read_json_body)
         self._files = FileRelay(daemon.settings)
         self._long_polls = log_relay.create_long_poll_semaphore(daemon.settings.rest.max_connections)
 
-    async def hold_worker_sessions(self, _: web.Application) -> AsyncIterator[None]:
+    async def worker_sessions_context(self, _: web.Application) -> AsyncIterator[None]:
         async with (
             log_relay.new_worker_session() as self._session,
             log_relay.new_worker_session(long_polls=True) as self._long_poll_session,
         ):
             yield
 
-    def require_leader_cluster(self) -> Cluster:
+    def cluster_state_or_raise_not_leader(self) -> Cluster:
         """Return the cluster state. Raises NotAlive if this master is not the leader."""
         cluster, status = self.daemon.cluster(), self.daemon.status()
         if cluster is None or status is MasterStatus.STANDBY:
@@ -195,7 +197,7 @@ class _Api:
 
     def visible_cluster(self, request: web.Request) -> Cluster:
         """Return the cluster state as the client may see it. Raises NotAlive."""
-        return cluster_view_for_client(self.require_leader_cluster(), request_identity(request))
+        return cluster_view_for_client(self.cluster_state_or_raise_not_leader(), request_identity(request))
 
     async def submit_driver(self, request: web.Request) -> web.Response:
         body = await self._read_json_body(request, {"description", "request_id", "single_copy"})
@@ -206,9 +208,12 @@ class _Api:
             raise BadBody(400, f"request_id: the prefix {REQUEST_PREFIX} is reserved for the runs of schedules; choose another id")
         claimed = unquote(request.headers.get(USER_HEADER, ""))
         description = scope.add_submitter_and_owner(self.daemon, request, parse_description(body.get("description")), claimed)
-        if description.uploads and self.require_leader_cluster().request_id_index.find_driver_id(request_id, description.owner) is None:
-            pending = await self.uploads.ensure_files_replicated(
-                self.require_leader_cluster(), description.uploads, body.get("single_copy") is True, description.owner
+        if (
+            description.uploads
+            and self.cluster_state_or_raise_not_leader().request_id_index.find_driver_id(request_id, description.owner) is None
+        ):
+            pending = await self.uploads.replicate_files_or_request_retry(
+                self.cluster_state_or_raise_not_leader(), description.uploads, body.get("single_copy") is True, description.owner
             )
             if pending is not None:
                 return pending
@@ -220,13 +225,13 @@ class _Api:
             return json_response({"id": answer.id, "message": answer.message, "existing": True, "submitted_ms": submitted_ms})
         cluster = self.daemon.cluster()
         if answer.ok and cluster is not None:
-            answer = dataclasses.replace(answer, warning=f"{answer.warning} {cluster.driver_executor_warning(answer.id, ())}".strip())
-        return _answer_to_response(answer, 429 if answer.full else 409)
+            answer = dataclasses.replace(answer, warning=f"{answer.warning} {cluster.driver_no_executors_warning(answer.id, ())}".strip())
+        return _core_result_to_http_response(answer, 429 if answer.full else 409)
 
     async def dry_run_submission(self, request: web.Request) -> web.Response:
         body = await self._read_json_body(request, {"description"})
         description = scope.add_submitter_and_owner(self.daemon, request, parse_description(body.get("description")), "")
-        return _answer_to_response(self.daemon.check_submission(description), 409)
+        return _core_result_to_http_response(self.daemon.check_submission(description), 409)
 
     async def get_job_defaults(self, _: web.Request) -> web.Response:
         try:
@@ -237,11 +242,11 @@ class _Api:
 
     async def receive_upload(self, request: web.Request) -> web.Response:
         # A standby must store nothing, because it may not have read the revocation of the client's token yet.
-        self.require_leader_cluster()
+        self.cluster_state_or_raise_not_leader()
         return await self.uploads.receive_file(request)
 
     async def get_upload_limits(self, _: web.Request) -> web.Response:
-        return json_response(self.uploads.describe_limits_and_platforms(self.require_leader_cluster()))
+        return json_response(self.uploads.describe_limits_and_platforms(self.cluster_state_or_raise_not_leader()))
 
     async def _send_listing(self, request: web.Request, encode: Callable[[Cluster, int | None], Steps[JsonBody]]) -> web.StreamResponse:
         """Respond with a list of jobs, drivers, workers or applications. Raises NotAlive if this master is not the leader.
@@ -251,7 +256,7 @@ class _Api:
 
         async def build_json_chunks(max_bytes: int | None) -> Chunks:
             return (
-                await self._pacer.run_and_wait_for_commit(self.daemon, lambda: encode(self.visible_cluster(request), max_bytes))
+                await self._pacer.build_response_and_await_commit(self.daemon, lambda: encode(self.visible_cluster(request), max_bytes))
             ).to_chunks()
 
         return await self._pacer.send_json(request, build_json_chunks)
@@ -285,7 +290,7 @@ class _Api:
             answer = await scope.give_up_lost_attempts(self.daemon, request, driver_id)
         cluster = scope.visible_cluster(self.daemon, request)
         known = answer.ok or cluster is None or cluster.find_driver(driver_id) is not None
-        return _answer_to_response(answer, 409 if known else 404)
+        return _core_result_to_http_response(answer, 409 if known else 404)
 
     async def list_workers(self, request: web.Request) -> web.StreamResponse:
         return await self._send_listing(request, views.encode_worker_listing)
@@ -304,11 +309,13 @@ class _Api:
             # The application was already killed. Report success, because the client may be repeating its request after a failover.
             return json_response({"id": app_id, "message": f"Application {app_id} was killed."})
         known = completed is not None or cluster is None or app_id in cluster.applications
-        return _answer_to_response(answer, 409 if known else 404)
+        return _core_result_to_http_response(answer, 409 if known else 404)
 
     def explain_entity_state(self, request: web.Request) -> Steps[web.Response]:
         entity, cluster = request.match_info["id"], self.visible_cluster(request)
-        sentences = cluster.explain_entity_state(entity, (yield from views.count_drivers_ahead(self.require_leader_cluster(), entity)))
+        sentences = cluster.explain_entity_state(
+            entity, (yield from views.count_drivers_ahead(self.cluster_state_or_raise_not_leader(), entity))
+        )
         if not sentences:
             return error_response(f"No driver, worker or application has the id {entity}.", 404, id=entity)
         return json_response({"id": entity, "sentences": list(sentences)})
@@ -317,17 +324,17 @@ class _Api:
         def locate_log_source() -> log_relay.Source:
             return log_relay.locate_log_source(self.visible_cluster(request), request.match_info["id"], request.query)
 
-        wanted, wait = log_relay.parse_range(request.query), log_relay.parse_long_poll(request.query)
+        wanted, wait = log_relay.parse_range(request.query), log_relay.parse_long_poll_parameters(request.query)
         if wait and not self._long_polls.locked():
             async with self._long_polls:
-                await log_relay.wait_for_output_or_state(self._long_poll_session, self.daemon, locate_log_source, wait)
+                await log_relay.wait_for_output_or_state_change(self._long_poll_session, self.daemon, locate_log_source, wait)
         source, settings = await build_and_wait_for_commit(self.daemon, locate_log_source), self.daemon.settings
         return json_response(await log_relay.read_log_as_json(self._session, settings.web.tls, source, wanted, uploads_directory(settings)))
 
     async def get_job_progress(self, request: web.Request) -> web.Response:
         cluster = self.visible_cluster(request)
         ids = request.query.getall("id", [])
-        wait = log_relay.parse_long_poll(request.query)
+        wait = log_relay.parse_long_poll_parameters(request.query)
         if wait is None or self._long_polls.locked():
             return json_response(await self._progress.fetch_progress_json(cluster, ids, 0))
         async with self._long_polls:
@@ -348,12 +355,12 @@ class _Api:
             result = "accepted"
         finally:
             audit.record("revoke", f"{revocation.kind}:{revocation.name}", result)
-        schedules = self._subject_schedule_names(revocation.name) if revocation.kind == "subject" else []
+        schedules = self._schedule_names_of_user(revocation.name) if revocation.kind == "subject" else []
         return json_response(response | {"separate_users": self.daemon.settings.separate_users, "schedules": schedules})
 
-    def _subject_schedule_names(self, subject: str) -> list[str]:
+    def _schedule_names_of_user(self, subject: str) -> list[str]:
         """Return the names of the schedules that a subject owns or has submitted. A revocation does not stop them."""
-        schedules = self.require_leader_cluster().schedules.values()
+        schedules = self.cluster_state_or_raise_not_leader().schedules.values()
         return sorted(
             one.name
             for one in schedules
@@ -363,7 +370,7 @@ class _Api:
 
     def list_revocations(self, _: web.Request) -> web.Response:
         listed = sorted(
-            (one for one in self.require_leader_cluster().revocations.values() if one.kind in ("token", "subject")),
+            (one for one in self.cluster_state_or_raise_not_leader().revocations.values() if one.kind in ("token", "subject")),
             key=lambda one: one.at_ms,
         )
         return json_response({"revocations": [{"kind": one.kind, "name": one.name, "at_ms": one.at_ms, "by": one.by} for one in listed]})
@@ -379,7 +386,7 @@ class _Api:
     def get_master_state(self, request: web.Request) -> Steps[web.Response]:
         return json_response(
             (
-                yield from _summarize_master_state_steps(
+                yield from _summarize_master_state_in_steps(
                     self.daemon, scope.visible_cluster(self.daemon, request), scope.may_read_all_work(request)
                 )
             )
@@ -402,7 +409,7 @@ class _Api:
         return body
 
 
-def _answer_to_response(answer: Answer, refused: int) -> web.Response:
+def _core_result_to_http_response(answer: Answer, refused: int) -> web.Response:
     if not answer.ok:
         return error_response(answer.message, refused, id=answer.id)
     remarks = {name: text for name, text in (("warning", answer.warning), ("note", answer.note)) if text}
@@ -411,10 +418,10 @@ def _answer_to_response(answer: Answer, refused: int) -> web.Response:
 
 def summarize_master_state(daemon: MasterInterface) -> Json:
     """Return the body of GET state: the master's status, election details, entity counts and quarantined records."""
-    return run_to_completion(_summarize_master_state_steps(daemon, daemon.cluster(), True))
+    return run_to_completion(_summarize_master_state_in_steps(daemon, daemon.cluster(), True))
 
 
-def _summarize_master_state_steps(daemon: MasterInterface, cluster: Cluster | None, sees_all: bool) -> Steps[Json]:
+def _summarize_master_state_in_steps(daemon: MasterInterface, cluster: Cluster | None, sees_all: bool) -> Steps[Json]:
     status, quarantined = daemon.status(), daemon.quarantined_records() if sees_all else ()
     counts: dict[str, Json] | None = None
     if cluster is not None and status is not MasterStatus.STANDBY:

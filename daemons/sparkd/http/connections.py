@@ -77,7 +77,7 @@ class Connections:
         if connection in self._open:
             self._idle[connection] = self._clock()
 
-    async def close_if_over_byte_limit(self, request: web.Request, response: web.StreamResponse) -> None:
+    async def disable_keep_alive_if_over_limit(self, request: web.Request, response: web.StreamResponse) -> None:
         """Make a response the last one if its connection has sent too much without authentication."""
         metered = self._open.get(request.protocol)
         if metered is not None and not metered.decide_keep_alive():

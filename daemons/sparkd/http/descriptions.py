@@ -73,8 +73,8 @@ def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
         fields[name] = _parse_string_map(body.get(name, {}), name)
     if any(not key or "=" in key for key in fields["environment"]):
         raise BadDescription("description.environment: variable names must not be empty or contain '='")
-    fields["cores"] = _parse_number(body.get("cores", 1), "cores", CORES_LIMIT)
-    fields["memory_mb"] = _parse_number(body.get("memory_mb", 1024), "memory_mb", MEMORY_LIMIT_MB)
+    fields["cores"] = _parse_positive_integer(body.get("cores", 1), "cores", CORES_LIMIT)
+    fields["memory_mb"] = _parse_positive_integer(body.get("memory_mb", 1024), "memory_mb", MEMORY_LIMIT_MB)
     fields["supervise"] = body.get("supervise", False)
     if not isinstance(fields["supervise"], bool):
         raise BadDescription("description.supervise: must be true or false")
@@ -137,7 +137,7 @@ def _parse_text(value: Json, name: str) -> str:
     return value
 
 
-def _parse_number(value: Json, name: str, limit: int) -> int:
+def _parse_positive_integer(value: Json, name: str, limit: int) -> int:
     if type(value) is not int or not 1 <= value <= limit:
         raise BadDescription(f"description.{name}: must be an integer from 1 to {limit}")
     return value

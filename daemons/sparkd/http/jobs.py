@@ -128,7 +128,7 @@ def job_list(cluster: Cluster) -> Steps[JobList]:
             running.append(job)
         else:
             completed.append(job)
-        if budget.spend_and_check_exhausted(PAIR_UNITS):
+        if budget.add_cost_and_should_yield(PAIR_UNITS):
             yield
     running.sort(key=attrgetter("submitted_ms"))
     completed.sort(key=attrgetter("entity.ended_ms"))
@@ -139,17 +139,17 @@ def _pair_drivers_and_applications(drivers: Iterable[Driver], applications: Iter
     unpaired: dict[str, list[Application]] = {}
     for application in sorted(applications, key=attrgetter("number")):
         unpaired.setdefault(application.description.driver_id, []).append(application)
-        if budget.spend_and_check_exhausted(PAIR_UNITS):
+        if budget.add_cost_and_should_yield(PAIR_UNITS):
             yield
     jobs = []
     for driver in drivers:
         jobs.append(Job(driver, unpaired.pop(driver.id, ())))
-        if budget.spend_and_check_exhausted(PAIR_UNITS):
+        if budget.add_cost_and_should_yield(PAIR_UNITS):
             yield
     for group in unpaired.values():
         for application in group:
             jobs.append(Job(application, (application,)))
-            if budget.spend_and_check_exhausted(PAIR_UNITS):
+            if budget.add_cost_and_should_yield(PAIR_UNITS):
                 yield
     return jobs
 
@@ -200,7 +200,7 @@ class JobFilter:
             for job in group:
                 if self.matches_job(cluster, job):
                     matching.append(job)
-                if budget.spend_and_check_exhausted(FILTER_UNITS + len(job.applications)):
+                if budget.add_cost_and_should_yield(FILTER_UNITS + len(job.applications)):
                     yield
             return matching
 
@@ -302,4 +302,4 @@ def _application_warnings(cluster: Cluster, application: Application) -> Iterato
     if not application.state.is_final:
         yield "driver unreachable", application.problem
         yield "no executors", cluster.describe_executor_shortage(application)
-        yield "unshared checkpoint", measurements.unshared_checkpoint_warning(cluster.workers, application)
+        yield "unshared checkpoint", measurements.host_local_checkpoint_warning(cluster.workers, application)

@@ -66,7 +66,7 @@ def encode_object(fields: Mapping[str, object], max_bytes: int | None = None) ->
             size += len(text)
             if max_bytes is not None and size > max_bytes:
                 raise BodyTooLarge
-            if budget.spend_and_check_exhausted(ROW_UNITS + len(text) // BYTES_PER_UNIT):
+            if budget.add_cost_and_should_yield(ROW_UNITS + len(text) // BYTES_PER_UNIT):
                 chunks.append("".join(pending).encode())
                 pending.clear()
                 yield

@@ -29,7 +29,7 @@ from . import scope, views
 from .interfaces import MasterInterface, WorkerInterface
 from .json_body import Chunks, JsonBody, encode_object, encode_value
 from .pacing import Pacer, get_or_create_pacer
-from .responses import json_response, respond_after_commit
+from .responses import build_after_commit_handler, json_response
 from .steps import Steps, run_and_measure_time, run_as_single_step, run_to_completion
 
 #: The fields that a standby reports, because it has no cluster state.
@@ -130,7 +130,7 @@ class StateCache:
 
     def state_json_text(self, cluster: Cluster | None, version: int) -> str:
         """Return the fields as JSON without the braces around them."""
-        return _json_members_text(
+        return _json_text_without_braces(
             self.cached_body_if_fresh(cluster, version) or run_to_completion(self.encode_and_cache_state(cluster, version))
         )
 
@@ -176,7 +176,7 @@ class StoredState:
 
     async def committed_state_text(self) -> str:
         """Return `body` as JSON without the braces around it."""
-        return _json_members_text(await self.committed_state_body())
+        return _json_text_without_braces(await self.committed_state_body())
 
     async def committed_state_body(self) -> JsonBody:
         """Return the fields of the newest durable cluster state.
@@ -195,7 +195,7 @@ class StoredState:
                 # Start a task that waits until the newest body is saved. An earlier task may have ended without success, if leadership was
                 # interrupted during its wait.
                 if self._waiting is None or self._waiting.done():
-                    self._waiting = self._tasks.spawn(self._publish_after_commit(cluster, self._newest))
+                    self._waiting = self._tasks.spawn(self._cache_body_after_commit(cluster, self._newest))
                 await asyncio.wait([self._waiting], timeout=PATIENCE_S if self._stored[0] else None)
             if self._stored[0] and self._daemon.cluster() is cluster:
                 return self._stored[1]
@@ -213,7 +213,7 @@ class StoredState:
             cluster, version = self._daemon.cluster(), self._daemon.state_version()
             body = self._cache.cached_body_if_fresh(cluster, version)
             if body is None:
-                body = await self._pacer.run_steps(self._cache.encode_and_cache_state(cluster, version), limited=False)
+                body = await self._pacer.run_generator_cooperatively(self._cache.encode_and_cache_state(cluster, version), limited=False)
             if cluster is None or self._daemon.cluster() is not cluster:
                 return None
             if cluster is not self._cluster:
@@ -222,12 +222,12 @@ class StoredState:
                 self._newest, self._waiting = (self._newest[0] + 1, body), None
             return cluster
 
-    async def _publish_after_commit(self, cluster: Cluster, newest: tuple[int, JsonBody]) -> None:
+    async def _cache_body_after_commit(self, cluster: Cluster, newest: tuple[int, JsonBody]) -> None:
         if await self._daemon.wait_until_stored() and self._daemon.cluster() is cluster and newest[0] > self._stored[0]:
             self._stored = newest
 
 
-def _json_members_text(body: JsonBody) -> str:
+def _json_text_without_braces(body: JsonBody) -> str:
     return b"".join(body.chunks_without_braces()).decode()
 
 
@@ -243,7 +243,7 @@ def add_master_json_routes(app: web.Application, daemon: MasterInterface) -> Non
             if scope.may_read_all_work(request):
                 body = await shared[read].committed_state_body()
             else:
-                body = await pacer.run_and_wait_for_commit(
+                body = await pacer.build_response_and_await_commit(
                     daemon, lambda: _encode_cluster_state(read, scope.visible_cluster(daemon, request))
                 )
             url = daemon.address().url
@@ -264,7 +264,7 @@ def add_master_json_routes(app: web.Application, daemon: MasterInterface) -> Non
 
     def handle_utilization(_: web.Request) -> web.Response:
         cluster = daemon.cluster()
-        counts = views.counts_without_drivers(cluster) if cluster is not None else views.NONE
+        counts = views.count_workers_and_applications(cluster) if cluster is not None else views.NONE
         if daemon.status() is MasterStatus.STANDBY:
             counts = views.NONE
         return json_response(cluster_utilization(counts))
@@ -279,15 +279,15 @@ def add_master_json_routes(app: web.Application, daemon: MasterInterface) -> Non
         body: dict[str, Any] = {"drivers": [driver_summary_row(driver) for driver in drivers], "status": str(daemon.status())}
         return json_response(body)
 
-    def handle_rotation_report(_: web.Request) -> web.Response:
+    def handle_secret_rotation_report(_: web.Request) -> web.Response:
         return json_response(daemon.secret_rotation_report())
 
-    app.router.add_get(REPORT_PATH, respond_after_commit(daemon, handle_rotation_report))
+    app.router.add_get(REPORT_PATH, build_after_commit_handler(daemon, handle_secret_rotation_report))
     for path in ("/json", "/json/"):
         app.router.add_get(path, handle_master_state)
     for path in ("/json/clusterutilization", "/json/clusterutilization/"):
-        app.router.add_get(path, respond_after_commit(daemon, handle_utilization))
-    app.router.add_get("/json/lookup/drivers", respond_after_commit(daemon, handle_driver_lookup))
+        app.router.add_get(path, build_after_commit_handler(daemon, handle_utilization))
+    app.router.add_get("/json/lookup/drivers", build_after_commit_handler(daemon, handle_driver_lookup))
     for path in ("/json/{field:[A-Za-z]+}", "/json/{field:[A-Za-z]+}/"):
         app.router.add_get(path, handle_single_field)
 

@@ -26,7 +26,7 @@ CALM_S = 0.5
 EventFactory = Callable[[], Mapping[str, object]]
 
 
-def master_event(daemon: MasterInterface) -> dict[str, object]:
+def build_master_status_event(daemon: MasterInterface) -> dict[str, object]:
     """Return a master's live event: the state version, the status, and the leader's web UI address."""
     leader = daemon.leader()
     return {
@@ -46,7 +46,7 @@ def masters_fingerprint(daemon: MasterInterface) -> str:
     return " ".join(sorted(address.url for address in daemon.masters()))
 
 
-def worker_event(daemon: WorkerInterface) -> dict[str, object]:
+def build_worker_status_event(daemon: WorkerInterface) -> dict[str, object]:
     """Return a worker's live event."""
     return {"version": daemon.state_version(), "status": daemon.state(), "masters": "", "name": daemon.worker_id(), "leader": None}
 
@@ -112,7 +112,9 @@ def add_leader_route(app: web.Application, daemon: MasterInterface) -> None:
     """
 
     async def handle_leader_query(_: web.Request) -> web.Response:
-        return web.json_response(master_event(daemon), headers={"Cache-Control": "no-store", "Access-Control-Allow-Origin": "*"})
+        return web.json_response(
+            build_master_status_event(daemon), headers={"Cache-Control": "no-store", "Access-Control-Allow-Origin": "*"}
+        )
 
     app.router.add_get("/live/leader", handle_leader_query)
 

@@ -36,7 +36,7 @@ class LogSaver:
         self._busy: set[str] = set()  # Each worker has one task, so that a hung worker delays only its own logs.
         self._log_limit = LogLimit("logs_not_saved")
 
-    async def run_in_background(self, _: web.Application) -> AsyncIterator[None]:
+    async def log_saving_context(self, _: web.Application) -> AsyncIterator[None]:
         """Copy logs while the server runs."""
         self._tasks.spawn(restart_on_error(self._watch_for_unsaved_logs))
         yield
@@ -75,7 +75,7 @@ class LogSaver:
             if source.worker_state is WorkerState.DEAD:
                 return False
             tails = {
-                name: await log_relay.read_from_worker(session, tls, source, log_relay.Range(name, None, saved_logs.TAIL_BYTES))
+                name: await log_relay.read_log_from_worker(session, tls, source, log_relay.Range(name, None, saved_logs.TAIL_BYTES))
                 for name in NAMES
             }
             data = saved_logs.pack_log_tails(str(ref), tails)

@@ -42,7 +42,7 @@ class Pacer:
         self._builds = asyncio.Semaphore(CONCURRENT_BUILDS)
         self._large = asyncio.Semaphore(LARGE_RESPONSES)
 
-    async def run_steps(self, steps: Steps[T], limited: bool = True) -> T:
+    async def run_generator_cooperatively(self, steps: Steps[T], limited: bool = True) -> T:
         """Run a generator to completion, alternating with the generators of other requests, and return its result.
 
         No other task runs between the generator's last step and the return of this method.
@@ -62,7 +62,7 @@ class Pacer:
                     result: T = end.value
                     return result
 
-    async def run_and_wait_for_commit(self, daemon: MasterInterface, make: Callable[[], Steps[T]], limited: bool = True) -> T:
+    async def build_response_and_await_commit(self, daemon: MasterInterface, make: Callable[[], Steps[T]], limited: bool = True) -> T:
         """Build a response with the generator that `make` creates. Return the response once the cluster state is saved in the store.
 
         While the generator runs, the master may lose leadership or reload its state. The response could then show changes that were never
@@ -75,7 +75,7 @@ class Pacer:
             return result, cluster is not None, daemon.status() is status and daemon.cluster() is cluster
 
         while True:
-            result, leads, current = await self.run_steps(build_and_check_leadership(), limited)
+            result, leads, current = await self.run_generator_cooperatively(build_and_check_leadership(), limited)
             if current and (not leads or await daemon.wait_until_stored()):
                 return result
             del result

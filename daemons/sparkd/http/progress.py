@@ -41,7 +41,7 @@ class _Result:
     fetched_s: float
 
 
-def _is_starting(application: Application) -> bool:
+def _is_recently_registered(application: Application) -> bool:
     return abs(unix_time_ms() - application.registered_ms) < MIN_AGE_MS
 
 
@@ -94,7 +94,7 @@ class ProgressCache:
         return result.fetched_s if result else -math.inf
 
     def _needs_fetch(self, application: Application) -> bool:
-        if not application.description.web_ui or application.state.is_final or _is_starting(application):
+        if not application.description.web_ui or application.state.is_final or _is_recently_registered(application):
             return False
         return application.id not in self._fetches and self._now_s() - self._last_fetch_time_s(application) >= self._refresh_s
 
@@ -112,7 +112,7 @@ async def _fetch_running_stages(tls: TlsFiles | None, application: Application) 
     return await fetch_stages(tls, application, ["active"])
 
 
-async def _fetch_timeline_stages(tls: TlsFiles | None, application: Application) -> JobProgress:
+async def _fetch_recent_and_running_stages(tls: TlsFiles | None, application: Application) -> JobProgress:
     """Return the newest started stages, and the running stages even if they are older."""
     newest = await fetch_stages(tls, application, ["active", "complete", "failed"])
     if not newest.truncated:
@@ -131,7 +131,7 @@ class ProgressSource:
         tls = daemon.settings.web.tls
         self.rows = ProgressCache(partial(_fetch_running_stages, tls), refresh_s=10.0)
         self.job = ProgressCache(partial(_fetch_running_stages, tls), refresh_s=1.0)
-        self.timeline = ProgressCache(partial(_fetch_timeline_stages, tls), refresh_s=5.0)
+        self.timeline = ProgressCache(partial(_fetch_recent_and_running_stages, tls), refresh_s=5.0)
 
     async def close(self, _: web.Application) -> None:
         """Cancel the unfinished fetches."""

@@ -28,19 +28,19 @@ NO_STORE = {"Cache-Control": "no-store"}
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
-def respond_after_commit(daemon: MasterInterface, make: Callable[[web.Request], web.Response]) -> Handler:
+def build_after_commit_handler(daemon: MasterInterface, make: Callable[[web.Request], web.Response]) -> Handler:
     """Return a handler that builds a response with `make`, and delays the response until the cluster state is saved in the state store."""
 
     async def handle_request(request: web.Request) -> web.Response:
-        return await get_or_create_pacer(request.app).run_and_wait_for_commit(
+        return await get_or_create_pacer(request.app).build_response_and_await_commit(
             daemon, lambda: run_as_single_step(partial(make, request)), limited=False
         )
 
     return handle_request
 
 
-def respond_in_steps_after_commit(daemon: MasterInterface, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
-    """Respond as `respond_after_commit` does, without blocking the event loop.
+def build_stepwise_after_commit_handler(daemon: MasterInterface, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
+    """Respond as `build_after_commit_handler` does, without blocking the event loop.
 
     `make` is a generator that builds the response incrementally.
     """
@@ -52,7 +52,7 @@ def respond_in_steps_after_commit(daemon: MasterInterface, make: Callable[[web.R
         return (yield from make(request))
 
     async def handle_request(request: web.Request) -> web.Response:
-        return await get_or_create_pacer(request.app).run_and_wait_for_commit(daemon, partial(build_unless_disconnected, request))
+        return await get_or_create_pacer(request.app).build_response_and_await_commit(daemon, partial(build_unless_disconnected, request))
 
     return handle_request
 

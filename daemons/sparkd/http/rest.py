@@ -24,7 +24,7 @@ from ..core.resources import parse_driver_resources
 from ..core.states import MasterStatus
 from ..core.submitter import user_name_from_environment
 from ..core.values import DriverDescription, Json
-from ..errors import NotAlive, NotDurable, retry_advice
+from ..errors import NotAlive, NotDurable, interrupted_request_advice
 from ..shared import writes_jar
 from . import scope, views
 from .interfaces import MasterInterface, build_and_wait_for_commit
@@ -214,7 +214,7 @@ def _driver_master_url(requested: str, daemon: MasterInterface) -> str:
     rest_port, rpc_port = f":{daemon.settings.rest.port}", f":{daemon.settings.port}"
     named = [rpc_addresses.get(address) or re.sub(f"{rest_port}$", rpc_port, address) for address in named]
     known = ",".join(f"{master.host}:{master.port}" for master in masters)
-    return driver_properties.extend_master_url(f"spark://{known}", f"spark://{','.join(named)}")
+    return driver_properties.merge_master_urls(f"spark://{known}", f"spark://{','.join(named)}")
 
 
 def _installed_spark_minor_version(version: str, daemon: MasterInterface) -> str:
@@ -367,12 +367,12 @@ class Submissions:
         except NotAlive as refusal:
             return protocol_response(
                 action,
-                message=f"{refusal}. Can only kill drivers in ALIVE state.{retry_advice(refusal)}",
+                message=f"{refusal}. Can only kill drivers in ALIVE state.{interrupted_request_advice(refusal)}",
                 submissionId=driver_id,
                 success=False,
             )
         except NotDurable as refusal:
-            return error_response(f"{refusal}{retry_advice(refusal)}", 503)
+            return error_response(f"{refusal}{interrupted_request_advice(refusal)}", 503)
         return protocol_response(action, message=answer.message, submissionId=driver_id, success=answer.ok)
 
     async def kill_all_drivers(self, _: web.Request, __: str) -> web.Response:
@@ -382,10 +382,10 @@ class Submissions:
             answer = await self.daemon.kill_all()
         except NotAlive as refusal:
             return protocol_response(
-                action, message=f"{refusal}. Can only kill drivers in ALIVE state.{retry_advice(refusal)}", success=False
+                action, message=f"{refusal}. Can only kill drivers in ALIVE state.{interrupted_request_advice(refusal)}", success=False
             )
         except NotDurable as refusal:
-            return error_response(f"{refusal}{retry_advice(refusal)}", 503)
+            return error_response(f"{refusal}{interrupted_request_advice(refusal)}", 503)
         return protocol_response(action, message=answer.message, success=answer.ok)
 
     async def clear_completed(self, _: web.Request, __: str) -> web.Response:
@@ -394,10 +394,10 @@ class Submissions:
             answer = await self.daemon.clear_completed()
         except NotAlive as refusal:
             return protocol_response(
-                "ClearResponse", message=f"{refusal}. Can only clear in ALIVE state.{retry_advice(refusal)}", success=False
+                "ClearResponse", message=f"{refusal}. Can only clear in ALIVE state.{interrupted_request_advice(refusal)}", success=False
             )
         except NotDurable as refusal:
-            return error_response(f"{refusal}{retry_advice(refusal)}", 503)
+            return error_response(f"{refusal}{interrupted_request_advice(refusal)}", 503)
         return protocol_response("ClearResponse", message="" if answer.ok else answer.message, success=answer.ok)
 
     async def get_driver_status(self, request: web.Request, driver_id: str) -> web.Response:

@@ -42,11 +42,11 @@ def select_logs_to_keep(drivers: Iterable[Driver], store_bytes: int, budget: Bud
             if attempt.log_bytes:
                 used[driver.description.owner] += attempt.log_bytes
                 ranked.append((used[driver.description.owner], attempt.log, attempt.log_bytes))
-        if budget.spend_and_check_exhausted(1 + 2 * len(driver.past)):
+        if budget.add_cost_and_should_yield(1 + 2 * len(driver.past)):
             yield
     for _, digest, size in sorted(ranked):
         if (left := left - size) >= 0:
             kept[digest] = size
-        if budget.spend_and_check_exhausted(1):
+        if budget.add_cost_and_should_yield(1):
             yield
     return kept

@@ -49,10 +49,10 @@ def list_statuses(daemon: MasterInterface, cluster: Cluster) -> Steps[list[Statu
 
 def visible_settings(schedule: Schedule, request: web.Request) -> dict[str, str]:
     """Return a schedule's redacted arguments and settings if the client may change the schedule, and otherwise nothing."""
-    return submission.describe_settings(schedule) if ownership.may_change_work(request_identity(request), schedule.owner) else {}
+    return submission.redacted_settings_by_name(schedule) if ownership.is_owner_or_admin(request_identity(request), schedule.owner) else {}
 
 
-def request_fingerprint(request_id: str) -> str:
+def hash_request_id(request_id: str) -> str:
     """Return the stored form of a client's id for a request of runs."""
     return fingerprint(request_id.encode(errors="surrogatepass"))
 
@@ -141,7 +141,9 @@ class ScheduleRoutes:
             schedule = self._parse_schedule(request, body)
             self._daemon.schedules.validate(schedule)  # A client must not upload the files of an invalid schedule.
         if schedule.uploads:
-            pending = await self._uploads.ensure_files_replicated(self._cluster(), schedule.uploads, schedule.single_copy, schedule.owner)
+            pending = await self._uploads.replicate_files_or_request_retry(
+                self._cluster(), schedule.uploads, schedule.single_copy, schedule.owner
+            )
             if pending is not None:
                 return pending
         with _audit_action("schedule_deploy", request, stores=True):
@@ -154,7 +156,7 @@ class ScheduleRoutes:
         created = previous is None or bool(previous.removed_owner)
         change = await self._daemon.schedules.deploy(schedule, dry_run)
         changes = [dataclasses.asdict(difference) for difference in change.differences]
-        return json_response({**_describe_change(change), "created": created, "changes": changes})
+        return json_response({**_schedule_change_to_json(change), "created": created, "changes": changes})
 
     def _parse_schedule(self, request: web.Request, body: Mapping[str, Json]) -> Schedule:
         name = request.match_info["name"]
@@ -164,7 +166,7 @@ class ScheduleRoutes:
         job = body.get("description")
         parsed = parse_description(placeholders.without_date_formats_flag(job) if isinstance(job, dict) else job)
         description = scope.add_submitter_and_owner(self._daemon, request, parsed, claimed)
-        if why := schedule_records.validate_schedule_name(name) or rules.validate_scheduled_submission(description):
+        if why := schedule_records.validate_schedule_name(name) or rules.scheduled_submission_error(description):
             raise ScheduleError(400, why)
         try:
             cron.validate_expression(expression, zone, unix_time_ms() // 1000)
@@ -174,7 +176,7 @@ class ScheduleRoutes:
             name,
             expression,
             zone,
-            placeholders.with_date_formats_flag(body["description"]),
+            placeholders.sync_date_formats_flag(body["description"]),
             uploads=description.uploads,
             single_copy=body.get("single_copy") is True,
             owner=description.owner,
@@ -190,13 +192,13 @@ class ScheduleRoutes:
     async def resume(self, request: web.Request) -> web.Response:
         """Resume a paused or blocked schedule."""
         body = await self._read_body(request, {"rewind"}, True)
-        return json_response(_describe_change(await self._actions.resume(request, _parse_bool_field(body, "rewind"))))
+        return json_response(_schedule_change_to_json(await self._actions.resume(request, _parse_bool_field(body, "rewind"))))
 
     async def delete(self, request: web.Request) -> web.Response:
         """Delete a schedule."""
         await self._read_body(request, set(), True)
         with _audit_action("schedule_delete", request, stores=True):
-            name = self._permitted_schedule_name(request, ownership.may_change_work)
+            name = self._permitted_schedule_name(request, ownership.is_owner_or_admin)
             await self._daemon.schedules.delete(name)
         return json_response({"name": name})
 
@@ -218,20 +220,20 @@ class ScheduleRoutes:
 def _parse_run_request(body: Mapping[str, Json]) -> backfills.Request:
     request_id = _parse_string_field(body, "request_id", "") or secrets.token_hex(16)
     runs = backfills.Request(
-        id=request_fingerprint(request_id),
+        id=hash_request_id(request_id),
         time=_parse_string_field(body, "for", ""),
         failed=_parse_bool_field(body, "failed"),
         queue=_parse_bool_field(body, "queue"),
         arguments=parse_string_list(body.get("arguments", []), "arguments"),
     )
-    if runs.can_select_several_times and not runs.queue:
+    if runs.can_select_multiple_runs and not runs.queue:
         raise BadBody(400, "queue: must be true for a range and for the failed runs")
-    if why := placeholders.validate_placeholders(runs.arguments):
+    if why := placeholders.find_placeholder_error(runs.arguments):
         raise BadBody(400, f"arguments: {why}")
     return runs
 
 
-def _describe_change(change: Change) -> dict[str, Json]:
+def _schedule_change_to_json(change: Change) -> dict[str, Json]:
     return {**dataclasses.asdict(change.status), "omitted_time": change.omitted_time, "warning": change.warning}
 
 

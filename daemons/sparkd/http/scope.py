@@ -32,10 +32,10 @@ def visible_cluster(daemon: MasterInterface, request: web.Request) -> Cluster | 
     return None if cluster is None else visibility.cluster_view_for_client(cluster, request_identity(request))
 
 
-def may_operate_but_not_change(request: web.Request, owner: str) -> bool:
+def may_kill_but_not_read_settings(request: web.Request, owner: str) -> bool:
     """Return whether the client may operate the work of `owner`, but may not read its arguments and settings."""
     client = request_identity(request)
-    return ownership.may_kill_or_pause_work(client, owner) and not ownership.may_change_work(client, owner)
+    return ownership.may_kill_or_pause_work(client, owner) and not ownership.is_owner_or_admin(client, owner)
 
 
 def submission_owner(daemon: MasterInterface, request: web.Request) -> str:
@@ -61,20 +61,20 @@ def add_submitter_and_owner(
 
 async def kill_driver(daemon: MasterInterface, request: web.Request, driver_id: str, give_up: bool = False) -> Answer:
     """Kill a driver if the client may do so. Raises NotAlive and NotDurable."""
-    return _reject_unauthorized_kill(daemon, request, "Driver", driver_id) or await daemon.kill_driver(driver_id, give_up)
+    return _kill_rejection_if_unauthorized(daemon, request, "Driver", driver_id) or await daemon.kill_driver(driver_id, give_up)
 
 
 async def give_up_lost_attempts(daemon: MasterInterface, request: web.Request, driver_id: str) -> Answer:
     """Give up a driver's lost attempts if the client may kill the driver. Raises NotAlive and NotDurable."""
-    return _reject_unauthorized_kill(daemon, request, "Driver", driver_id) or await daemon.give_up_lost_attempts(driver_id)
+    return _kill_rejection_if_unauthorized(daemon, request, "Driver", driver_id) or await daemon.give_up_lost_attempts(driver_id)
 
 
 async def kill_application(daemon: MasterInterface, request: web.Request, app_id: str) -> Answer:
     """Kill an application if the client may do so. Raises NotAlive and NotDurable."""
-    return _reject_unauthorized_kill(daemon, request, "Application", app_id) or await daemon.kill_application(app_id)
+    return _kill_rejection_if_unauthorized(daemon, request, "Application", app_id) or await daemon.kill_application(app_id)
 
 
-def _reject_unauthorized_kill(daemon: MasterInterface, request: web.Request, kind: str, entity_id: str) -> Answer | None:
+def _kill_rejection_if_unauthorized(daemon: MasterInterface, request: web.Request, kind: str, entity_id: str) -> Answer | None:
     client, cluster = request_identity(request), daemon.cluster()
     if ownership.may_administer(client):
         return None

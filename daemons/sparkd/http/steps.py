@@ -26,7 +26,7 @@ class Budget:
     def __init__(self) -> None:
         self._spent = 0
 
-    def spend_and_check_exhausted(self, units: int) -> bool:
+    def add_cost_and_should_yield(self, units: int) -> bool:
         """Add `units` to the cost so far. Return True if the total has reached STEP_UNITS, in which case the caller must yield."""
         self._spent += units
         if self._spent < STEP_UNITS:
@@ -77,6 +77,6 @@ def map_in_steps(items: Iterable[T], make: Callable[[T], U], units: Callable[[U]
     results = []
     for item in items:
         results.append(make(item))
-        if budget.spend_and_check_exhausted(units(results[-1])):
+        if budget.add_cost_and_should_yield(units(results[-1])):
             yield
     return tuple(results)

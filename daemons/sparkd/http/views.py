@@ -151,10 +151,10 @@ def driver_details_json(cluster: Cluster, driver_id: str) -> dict[str, Json] | N
     row["heaps_mb"] = cluster.job_heap_sizes_mb(found, started)
     notices = measurements.driver_notices(cluster.workers, found)
     messages = {
-        "warning": f"{attempts.unconfirmed_attempts_warning(found)} {cluster.driver_executor_warning(driver_id, started)}".strip(),
+        "warning": f"{attempts.unconfirmed_attempts_warning(found)} {cluster.driver_no_executors_warning(driver_id, started)}".strip(),
         "heap_warning": measurements.oversized_heap_warning(cluster.workers, found),
-        "checkpoint_warning": measurements.unshared_checkpoint_warning(cluster.workers, started[-1]) if started else "",
-        "executor_failure": executor_failures.last_failure_for_driver(found, started),
+        "checkpoint_warning": measurements.host_local_checkpoint_warning(cluster.workers, started[-1]) if started else "",
+        "executor_failure": executor_failures.last_executor_failure_of_driver(found, started),
         "notices": list(notices.texts),
         "omitted_notices": notices.omitted,
     }
@@ -206,7 +206,7 @@ def sum_usage_by_queue(cluster: Cluster) -> Steps[dict[str, Usage]]:
             if owner := cluster.find_driver(ref.owner) if ref.kind == "driver" else cluster.find_application(ref.owner):
                 found.setdefault(cluster.effective_queue_name(owner), []).append(usage)
         sums |= {name: measurements.total_usage((sums[name], *usages)) or Usage() for name, usages in found.items()}
-        if budget.spend_and_check_exhausted(2 + 3 * len(worker.samples) + 5 * len(found)):
+        if budget.add_cost_and_should_yield(2 + 3 * len(worker.samples) + 5 * len(found)):
             yield
     return sums
 
@@ -282,7 +282,7 @@ def count_entities(cluster: Cluster) -> EntityCounts:
 
 def count_entities_in_steps(cluster: Cluster) -> Steps[tuple[EntityCounts, int | None]]:
     """Return the entity counts, and the submission time of the oldest queued driver in Unix ms."""
-    others = counts_without_drivers(cluster)
+    others = count_workers_and_applications(cluster)
     states: Counter[DriverState] = Counter()
     oldest_ms: int | None = None
     looping, errors, now_ms = 0, 0, unix_time_ms()
@@ -303,7 +303,7 @@ def count_entities_in_steps(cluster: Cluster) -> Steps[tuple[EntityCounts, int |
     return replace(others, drivers=by_state, drivers_crash_looping=looping, supervised_errors=errors), oldest_ms
 
 
-def counts_without_drivers(cluster: Cluster) -> EntityCounts:
+def count_workers_and_applications(cluster: Cluster) -> EntityCounts:
     """Return the entity counts without the counts of drivers by state. This is cheaper than `count_entities`, which scans all drivers."""
     alive = [worker for worker in cluster.workers.values() if worker.state is WorkerState.ALIVE]
     return EntityCounts(

@@ -20,7 +20,7 @@ from typing import NoReturn
 
 from ..coordination.zookeeper import latch_record as latchrecord
 from ..coordination.zookeeper import minimal_client
-from ..fence import RESPONSE_TIMEOUT_S, SESSION_S, USER, fence_and_log
+from ..fence import RESPONSE_TIMEOUT_S, SESSION_S, USER, delete_latch_and_log_result
 
 log = logging.getLogger(__name__)
 
@@ -70,7 +70,7 @@ def _fence_after_master_exit(watched: int, master: int, record: Path, secret: st
             signal.signal(number, signal.SIG_IGN)
         session = _keep_zookeeper_session_open(watched, hosts, secret, tls) if tls else None
         os.read(watched, 1)
-        if fence_and_log(record, secret, LIMIT_S, session) == "fenced" and latchrecord.load(record).pid == master:
+        if delete_latch_and_log_result(record, secret, LIMIT_S, session) == "fenced" and latchrecord.load(record).pid == master:
             record.unlink()
     except (OSError, latchrecord.BadRecord):
         pass  # systemd runs `sparkd fence` next. If that fails too, the standbys wait for the ZooKeeper session to expire.

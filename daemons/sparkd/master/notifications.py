@@ -24,7 +24,7 @@ from ..http.interfaces import MasterInterface
 from ..schedules import notifications
 from ..util.background import run_in_daemon_thread
 from ..util.clock import seconds_since_boot
-from ..util.secret_urls import build_request, describe_error
+from ..util.secret_urls import build_request_with_basic_auth, describe_error_without_url
 from ..util.tasks import Tasks
 from ..util.tls import system_ca_context
 
@@ -167,7 +167,7 @@ async def _post_with_timeout(url: str, message: Mapping[str, Json]) -> str:
     # The default executor is not used, because hung requests would occupy its few threads.
     request = asyncio.wrap_future(run_in_daemon_thread(lambda: _send_http_request(url, json.dumps(message).encode())))
     await asyncio.wait([request], timeout=TIMEOUT_S)
-    return request.result() if request.done() else describe_error(TimeoutError(), TIMEOUT_S)
+    return request.result() if request.done() else describe_error_without_url(TimeoutError(), TIMEOUT_S)
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
@@ -182,10 +182,10 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 def _send_http_request(url: str, body: bytes) -> str:
     """Send a request, and read only the response's status and headers. Return the kind of the error, or ""."""
     try:
-        request = build_request(url)
+        request = build_request_with_basic_auth(url)
         request.add_header("Content-Type", "application/json")
         opener = urllib.request.build_opener(_NoRedirects, urllib.request.HTTPSHandler(context=system_ca_context()))
         opener.open(request, body, TIMEOUT_S).close()
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return describe_error(error, TIMEOUT_S)
+        return describe_error_without_url(error, TIMEOUT_S)
     return ""

@@ -70,7 +70,7 @@ class Owners:
         self.current_users()
         return self._last_known.get(run_as_user_name(owner))
 
-    def resolve_launch_credentials(self, launch: fx.LaunchDriver | fx.LaunchExecutor) -> RunAs | ev.LaunchWithheld:
+    def get_owner_account_or_withhold(self, launch: fx.LaunchDriver | fx.LaunchExecutor) -> RunAs | ev.LaunchWithheld:
         """Return the account and the secret for a launch, or the event that takes the launch back if the owner is unknown."""
         name = run_as_user_name(launch.description.owner)
         user = self.current_users().users.get(name) if isinstance(launch, fx.LaunchDriver) else self.last_known_user(name)
@@ -79,7 +79,7 @@ class Owners:
         why = f"the leader's users file has no account for the owner {name!r}; check spark_web_users and run site.yml"
         return ev.LaunchWithheld(launch.worker_id, launch.ref, why)
 
-    async def watch_for_revoked_secrets(self) -> None:
+    async def kill_revoked_work_periodically(self) -> None:
         """End the work of removed users, and the processes and connections that have a replaced secret. Runs until it is cancelled."""
         master = self._master
         while True:

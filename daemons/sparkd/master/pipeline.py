@@ -163,9 +163,9 @@ class Pipeline:
 
     # Input
 
-    def queue_recovery_outcome(self, recovered: Outcome) -> None:
+    def queue_recovery_writes_and_commands(self, recovered: Outcome) -> None:
         """Queue the writes and commands that resulted from loading the store (Cluster.recover_from_records), and start the timer."""
-        self._queue_outcome(recovered)
+        self._queue_writes_and_commands(recovered)
 
     def post_event(self, event: Event) -> None:
         """Apply an event without waiting for a response. If the scheduler raises, the error is logged and the cluster state is reloaded."""
@@ -177,7 +177,7 @@ class Pipeline:
         try:
             self._apply_event(event)
         except Exception as error:
-            self._handle_scheduler_error(event, error)
+            self._reload_after_scheduler_error(event, error)
 
     async def apply_request(self, event: Callable[[int], Event]) -> Answer:
         """Apply a request to the cluster state, and return the scheduler's answer once the change is durable.
@@ -200,7 +200,7 @@ class Pipeline:
                 self._apply_event(request)
             except Exception as error:
                 del self._waiting[token]
-                self._handle_scheduler_error(request, error)
+                self._reload_after_scheduler_error(request, error)
                 raise NotDurable(f"internal error: {error}") from error
             return await future
         finally:
@@ -212,7 +212,7 @@ class Pipeline:
         token = self._token
         future = self._waiting[token] = self._loop.create_future()
         try:
-            self._queue_outcome(Outcome(effects=(Answer(token, True, ""),)))
+            self._queue_writes_and_commands(Outcome(effects=(Answer(token, True, ""),)))
             if self._closed:
                 raise self._refusal()
             await future
@@ -237,7 +237,7 @@ class Pipeline:
             await asyncio.wait([waiter], timeout=left_s)
         return False
 
-    def _wake_waiting_readers(self, done: int) -> None:
+    def _wake_commit_waiters(self, done: int) -> None:
         while self._readers and self._readers[0][0] <= done:
             self._readers.popleft()[1].set_result(None)
 
@@ -260,7 +260,7 @@ class Pipeline:
         """Stop storing and sending until `resume`."""
         self._interrupted = True
         self._running.clear()
-        self._wake_waiting_readers(self._taken)
+        self._wake_commit_waiters(self._taken)
         if self._suspend_timer is None and not self._closed:
             self._suspend_timer = self._loop.call_later(SUSPENDED_WAIT_S, self._on_suspend_timeout)
 
@@ -288,7 +288,7 @@ class Pipeline:
         self._fail_pending_requests(self._refusal)
         self._running.set()
         self._filled.set()
-        self._wake_waiting_readers(self._taken)
+        self._wake_commit_waiters(self._taken)
 
     async def wait_until_stopped(self) -> None:
         """Wait for the transaction in flight, because an engine accepts only one transaction at a time."""
@@ -301,9 +301,9 @@ class Pipeline:
         begun = perf_counter()
         outcome = self.cluster.handle_event(event, now())
         self._figures.handle_s.append(perf_counter() - begun)
-        self._queue_outcome(outcome)
+        self._queue_writes_and_commands(outcome)
 
-    def _queue_outcome(self, outcome: Outcome) -> None:
+    def _queue_writes_and_commands(self, outcome: Outcome) -> None:
         if outcome.writes or outcome.effects or outcome.transitions:
             self._queue.append(_Entry(outcome, seconds_since_boot()))
             self._taken += 1
@@ -314,7 +314,7 @@ class Pipeline:
                 return
         self._arm_tick_timer()
 
-    def _handle_scheduler_error(self, event: Event, error: Exception) -> None:
+    def _reload_after_scheduler_error(self, event: Event, error: Exception) -> None:
         """Log an exception from the scheduler and reload the cluster state, because the event may have been applied only in part."""
         figures, current = self._figures, seconds_since_boot()
         figures.failed_events += 1
@@ -339,16 +339,16 @@ class Pipeline:
             self._tick.cancel()
         current = seconds_since_boot()
         self._tick_at = current + PULSE_S if deadline is None else min(deadline, current + PULSE_S)
-        self._tick = self._loop.call_later(max(self._tick_at - current, self._tick_min_s), self._on_tick)
+        self._tick = self._loop.call_later(max(self._tick_at - current, self._tick_min_s), self._check_scheduler_timeouts)
 
-    def _on_tick(self) -> None:
+    def _check_scheduler_timeouts(self) -> None:
         # Each posted event calls `_arm_tick_timer` to set the timer. Make those calls do nothing, because this method sets the timer last.
         self._tick_at = float("-inf")
         if not self._check_serving_and_track_pauses():
             self._tick_min_s = IDLE_TICK_S
         elif (deadline := self.cluster.next_deadline()) is not None and deadline <= seconds_since_boot():
-            # Use the longer delay before the next Tick, in case this Tick changes nothing. After a change, `_queue_outcome` restores
-            # TICK_S.
+            # Use the longer delay before the next Tick, in case this Tick changes nothing. After a change, `_queue_writes_and_commands`
+            # restores TICK_S.
             self._tick_min_s = IDLE_TICK_S
             self.post_event(Tick())
         self._tick = None
@@ -392,9 +392,9 @@ class Pipeline:
                     await self._commit_writes(chunk)
                     self._partly_stored = chunk is not chunks[-1]
                 for entry in entries:
-                    await self._dispatch_stored_effects(entry)
+                    await self._send_commands_after_commit(entry)
                 self._done += len(entries)
-                self._wake_waiting_readers(self._done)
+                self._wake_commit_waiters(self._done)
                 if not self._queue:
                     self._filled.clear()
         except NotLeader as error:
@@ -442,7 +442,7 @@ class Pipeline:
             self._figures.record_commit_metrics(len(writes), seconds_since_boot() - begun)
             return
 
-    async def _dispatch_stored_effects(self, entry: _Entry) -> None:
+    async def _send_commands_after_commit(self, entry: _Entry) -> None:
         """Send the commands and answers of an event that is now stored. Before sending each, verify that this master may still lead."""
         self._raise_if_closed()
         self._stored(entry.outcome)
@@ -474,7 +474,7 @@ class Pipeline:
         for token, future in waiting:
             error = refusal()
             if token in self._begun:
-                error = _mark_outcome_uncertain(error)
+                error = _mark_error_as_unknown_outcome(error)
             future.set_exception(error)
         self._figures.refused += len(waiting)
         return len(waiting)
@@ -497,7 +497,7 @@ def _event_worker_id(event: Event) -> str:
     return event.worker.id if isinstance(event, WorkerRegistered) else getattr(event, "worker_id", "")
 
 
-def _mark_outcome_uncertain(error: Exception) -> Exception:
+def _mark_error_as_unknown_outcome(error: Exception) -> Exception:
     """Mark an error as uncertain, because the request's transaction had started and may have been stored."""
     if isinstance(error, NotAlive):
         error.uncertain = True

@@ -33,7 +33,7 @@ from ..settings import MasterSettings
 from ..uploads.claims import owner_quota_bytes
 from ..util.clock import seconds_since_boot, unix_time_ms
 from .notifications import Notifications
-from .options import UnsupportedOption, require_backfill_support, require_supported_masters
+from .options import UnsupportedOption, reject_if_any_master_too_old, require_backfill_support
 from .owners import Owners
 
 #: Seconds between two checks for due occurrences.
@@ -81,7 +81,7 @@ class Schedules:
         self._delays: dict[str, _Delay] = {}
         self.file_copies = FileCopies({})  #: Updated by http/uploads.py.
 
-    def _build_leader_context(self) -> Context:
+    def _build_schedule_context(self) -> Context:
         master = self._master
         cluster = master.cluster()
         if cluster is None:
@@ -93,10 +93,10 @@ class Schedules:
             master.notifications.last_errors_by_destination(),
         )
 
-    def _get_synchronized_schedule(self, name: str, context: Context) -> Schedule:
+    def _schedule_with_latest_run_states(self, name: str, context: Context) -> Schedule:
         if name not in context.cluster.schedules:
             raise ScheduleError.schedule_not_found(name)
-        return rules.synchronize_with_drivers(context.cluster.schedules[name], context)
+        return rules.record_run_starts_and_results(context.cluster.schedules[name], context)
 
     def _store_schedule(self, schedule: Schedule, context: Context) -> None:
         stored = context.cluster.schedules.get(schedule.name)
@@ -106,13 +106,13 @@ class Schedules:
 
     def acknowledge_notification(self, name: str, delivered: Result) -> None:
         """Remove a delivered notification from a schedule's outbox."""
-        context = self._build_leader_context()
-        self._store_schedule(notifications.remove_from_outbox(self._get_synchronized_schedule(name, context), delivered), context)
+        context = self._build_schedule_context()
+        self._store_schedule(notifications.remove_from_outbox(self._schedule_with_latest_run_states(name, context), delivered), context)
 
     def status(self, name: str) -> Status:
         """Return the status of one schedule."""
-        context = self._build_leader_context()
-        return self._build_schedule_status(self._get_synchronized_schedule(name, context), context)
+        context = self._build_schedule_context()
+        return self._build_schedule_status(self._schedule_with_latest_run_states(name, context), context)
 
     def _build_schedule_status(self, schedule: Schedule, context: Context) -> Status:
         delay = self._delays.get(schedule.name)
@@ -126,11 +126,11 @@ class Schedules:
         while True:
             await asyncio.sleep(CHECK_S)
             with contextlib.suppress(NotAlive, NotDurable):  # The next check, or the next leader, repeats the work.
-                await self.process_all_schedules()
+                await self.record_results_and_start_due_runs()
 
-    async def process_all_schedules(self) -> None:
+    async def record_results_and_start_due_runs(self) -> None:
         """Record the results of all schedules, and start their due occurrences and their queued runs."""
-        names = list(self._build_leader_context().cluster.schedules)
+        names = list(self._build_schedule_context().cluster.schedules)
         self._delays = {name: self._delays[name] for name in names if name in self._delays}
         waiting = []
         for name in names:
@@ -148,8 +148,8 @@ class Schedules:
 
     def _store_run_results(self, name: str) -> tuple[Schedule, Context]:
         """Store what the drivers show about a schedule's runs. Return the schedule with its context."""
-        context = self._build_leader_context()
-        schedule = self._get_synchronized_schedule(name, context)
+        context = self._build_schedule_context()
+        schedule = self._schedule_with_latest_run_states(name, context)
         self._store_schedule(schedule, context)
         return schedule, context
 
@@ -185,7 +185,7 @@ class Schedules:
             return _Delay(run, Wait(str(error), rejected=True), retry_at_s)
         if obstacle := rules.describe_blocking_driver(schedule, description, context.cluster):
             return _Delay(run, Wait(obstacle))
-        with audit.attribute_actions(audit.Actor(source=f"schedule {schedule.name}", user=schedule.owner)):
+        with audit.audit_actor_context(audit.Actor(source=f"schedule {schedule.name}", user=schedule.owner)):
             answer = await self._master.submit(description, run.request_id)
         if answer.ok:
             return None
@@ -197,28 +197,28 @@ class Schedules:
         """Reject a request that a master of 0.7.0 would ignore after a failover. `usage` names the option."""
         master = self._master
         try:
-            require_backfill_support(usage, master.settings, master.masters(), self._build_leader_context().cluster.workers.values())
+            require_backfill_support(usage, master.settings, master.masters(), self._build_schedule_context().cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
 
     def validate(self, requested: Schedule) -> str:
         """Reject a schedule that the leader cannot store or run now. Return a warning about the job, or ""."""
-        context = self._build_leader_context()
+        context = self._build_schedule_context()
         cluster, settings = context.cluster, self._master.settings
         try:
-            require_supported_masters("the schedule", self._master.masters(), cluster.workers.values())
+            reject_if_any_master_too_old("the schedule", self._master.masters(), cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
         if placeholders.FORMATS_FIELD in requested.submission:
             self._require_backfill_support(placeholders.FORMATS_USAGE)
         if requested.notify:
             self._require_backfill_support("--notify")
-            if why := notifications.validate_destination(requested.notify, context.destinations):
+            if why := notifications.destination_name_error(requested.notify, context.destinations):
                 raise ScheduleError(400, why)
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and run_as_user_name(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))
-        if why := limits.validate_schedule_limits(
+        if why := limits.schedule_limit_error(
             requested, cluster.schedules, settings.uploads, owner_quota_bytes(settings.uploads), cluster.policy.max_store_bytes
         ):
             raise ScheduleError(409, why)
@@ -231,8 +231,8 @@ class Schedules:
         """Create or update a schedule. A dry run returns the same result, and stores nothing."""
         job_warning = self.validate(requested)
         job, secrets_warning = self._strip_submission_secrets(requested)
-        context = self._build_leader_context()
-        previous = self._get_synchronized_schedule(requested.name, context) if requested.name in context.cluster.schedules else None
+        context = self._build_schedule_context()
+        previous = self._schedule_with_latest_run_states(requested.name, context) if requested.name in context.cluster.schedules else None
         schedule = rules.build_deployed_schedule(previous, replace(requested, submission=job), context)
         if dry_run:
             result = self._build_schedule_status(schedule, context)
@@ -241,7 +241,7 @@ class Schedules:
             counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.upload_sizes_by_hash}
             self.file_copies = replace(self.file_copies, counts=counts)
             result = await self._commit_schedule_change(schedule, context)
-        return status.describe_change(previous, schedule, result, f"{secrets_warning} {job_warning}")
+        return status.build_change_result(previous, schedule, result, f"{secrets_warning} {job_warning}")
 
     def _strip_submission_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
         """Return a schedule's submission without the secrets that the workers supply, and a warning or ""."""
@@ -266,31 +266,31 @@ class Schedules:
 
     async def pause(self, name: str) -> Status:
         """Start no further occurrences. An active run and the backfills continue."""
-        context = self._build_leader_context()
-        return await self._commit_schedule_change(replace(self._get_synchronized_schedule(name, context), paused=True), context)
+        context = self._build_schedule_context()
+        return await self._commit_schedule_change(replace(self._schedule_with_latest_run_states(name, context), paused=True), context)
 
     async def resume(self, name: str, by_operator: bool, rewind: bool) -> Change:
         """Continue from the current time. rules.build_resumed_schedule explains `rewind`."""
-        context = self._build_leader_context()
-        previous = self._get_synchronized_schedule(name, context)
+        context = self._build_schedule_context()
+        previous = self._schedule_with_latest_run_states(name, context)
         blocker = rules.find_schedule_blocker(previous, context)
         schedule = (
             previous if blocker and blocker.needs_operator and not by_operator else rules.build_resumed_schedule(previous, context, rewind)
         )
         if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} cannot be resumed, because {blocker.reason}; {blocker.fix}.")
-        return status.describe_change(previous, schedule, await self._commit_schedule_change(schedule, context))
+        return status.build_change_result(previous, schedule, await self._commit_schedule_change(schedule, context))
 
     async def delete(self, name: str) -> None:
         """Delete a schedule. An active run continues."""
-        self._get_synchronized_schedule(name, self._build_leader_context())
+        self._schedule_with_latest_run_states(name, self._build_schedule_context())
         self._master.post_event(ev.ChangeSchedule(name, None))
         await self._master.barrier()
 
     async def cancel_queued_runs(self, name: str, request: str) -> tuple[Status, int]:
         """Cancel the queued runs of one request, or all queued runs if `request` is "". Return the status and the number of those runs."""
-        context = self._build_leader_context()
-        previous = self._get_synchronized_schedule(name, context)
+        context = self._build_schedule_context()
+        previous = self._schedule_with_latest_run_states(name, context)
         schedule = backfills.cancel_queued_runs(previous, request)
         return await self._commit_schedule_change(schedule, context), backfills.count_queued_runs(previous) - backfills.count_queued_runs(
             schedule
@@ -298,8 +298,8 @@ class Schedules:
 
     async def request_manual_runs(self, name: str, request: Request) -> Accepted:
         """Start or queue the runs of a request, unless an earlier attempt of the same request has done so."""
-        context = self._build_leader_context()
-        schedule = self._get_synchronized_schedule(name, context)
+        context = self._build_schedule_context()
+        schedule = self._schedule_with_latest_run_states(name, context)
         if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} is blocked, because {blocker.reason}; {blocker.fix}.")
         warning = ""
@@ -338,19 +338,19 @@ class Schedules:
 
     def _enqueue_backfill(self, schedule: Schedule, backfill: Backfill, context: Context) -> None:
         schedule = backfills.enqueue_backfill(schedule, backfill)
-        if why := limits.validate_state_store_usage(schedule, context.cluster.schedules, context.cluster.policy.max_store_bytes):
+        if why := limits.state_store_limit_error(schedule, context.cluster.schedules, context.cluster.policy.max_store_bytes):
             raise ScheduleError(409, why)
         self._store_schedule(schedule, context)
 
     async def _commit_manual_run_request(self, name: str, request: str, warning: str) -> Accepted:
         """Record a request's first driver durably, and describe the request's runs."""
-        context = self._build_leader_context()
-        schedule = self._get_synchronized_schedule(name, context)
+        context = self._build_schedule_context()
+        schedule = self._schedule_with_latest_run_states(name, context)
         driver_id = rules.manual_run_driver_id(schedule, request, 0, context)
         driver = context.cluster.find_driver(driver_id)
         # A repeated request without a time would select a later occurrence than its driver may have got.
         if driver and (time := driver.description.environment.get(TIME_VARIABLE)):
-            schedule = history.add_manual_run(schedule, int(datetime.fromisoformat(time).timestamp()), driver_id, request)
+            schedule = history.record_manual_run(schedule, int(datetime.fromisoformat(time).timestamp()), driver_id, request)
         self._store_schedule(schedule, context)
         first_s = backfills.first_run_time_s(schedule, request)
         first_time = None if first_s is None else status.format_time_in_schedule_zone(schedule, first_s)

@@ -191,8 +191,8 @@ class LeaderTerm:
             self._engine,
             term=self._transaction_id_prefix(),
             carry_out=self._carry_out,
-            stored=self._on_outcome_stored,
-            broken=self._handle_pipeline_failure,
+            stored=self._freeze_gc_and_report_commit,
+            broken=self._reload_after_pipeline_failure,
             refusal=self._refusal,
             figures=self._figures,
         )
@@ -200,7 +200,7 @@ class LeaderTerm:
             pipeline.suspend()
         self.pipeline = self._last = pipeline
         self.trouble = ""
-        pipeline.queue_recovery_outcome(outcome)
+        pipeline.queue_recovery_writes_and_commands(outcome)
         self._freeze_gc_objects(cluster)
         done = seconds_since_boot()
         if self._served == 1:
@@ -211,7 +211,7 @@ class LeaderTerm:
         )
         self._changed()
 
-    def _on_outcome_stored(self, outcome: Outcome) -> None:
+    def _freeze_gc_and_report_commit(self, outcome: Outcome) -> None:
         cluster = self.pipeline.cluster if self.pipeline is not None else None
         if cluster is not None and _driver_count(cluster) >= self._frozen_drivers + FREEZE_DRIVERS:
             gc.collect()  # Collect first, because garbage that gc.freeze() captures is not freed until this master stops being the leader.
@@ -227,7 +227,7 @@ class LeaderTerm:
         """Return the prefix for transaction ids. It differs for each elected leader, and after each reload of the store."""
         return f"{self.epoch.number}-{self._served}"
 
-    def _handle_pipeline_failure(self, error: Exception) -> None:
+    def _reload_after_pipeline_failure(self, error: Exception) -> None:
         """Trigger a reload after the pipeline has failed. The pipeline has already rejected its pending requests."""
         log.error("event=pipeline_broken epoch=%d kind=%s why=%s", self.epoch.number, type(error).__name__, json.dumps(str(error)))
         self.pipeline = None

@@ -63,12 +63,12 @@ class ActiveProcess:
         return None if self.description is None else self.description.disconnect_timeout_s
 
     @property
-    def may_be_repeated(self) -> bool:
+    def may_be_retried_by_leader(self) -> bool:
         """Whether this is a batch that the leader may start again after this worker has stopped it."""
         return self.description is not None and (bool(self.description.retries) or self.disconnect_timeout_s is not None)
 
     @property
-    def needs_leader_contact(self) -> bool:
+    def needs_heartbeat_echo(self) -> bool:
         """Whether the process's shim may be enforcing a disconnect timeout."""
         return self.is_description_lost or self.disconnect_timeout_s is not None
 

@@ -63,7 +63,7 @@ class Contact:
         digest = hashlib.sha256(os.fsencode(self._layout.process_work_dir(ref.owner, ref.number))).hexdigest()
         return self.directory / f"contact-{digest[:32]}"
 
-    def record_heartbeat_sent(self) -> float:
+    def record_heartbeat_send_time(self) -> float:
         """Return the time for a heartbeat that is about to be sent."""
         self._unanswered.append(seconds_since_boot())
         return self._unanswered[-1]

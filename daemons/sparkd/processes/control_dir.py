@@ -34,7 +34,7 @@ RENAME_EXCHANGE = 2  # linux/fs.h
 AT_FDCWD = -100
 
 
-def find_layout(work_dir: Path, state_dir: Path | None = None) -> Layout:
+def find_worker_directories(work_dir: Path, state_dir: Path | None = None) -> Layout:
     """Return a worker's paths without changing anything. If no control directory exists yet, use the preferred location."""
     present = _find_existing_dirs(work_dir, state_dir) or _candidate_paths(work_dir, state_dir)
     return Layout(work_dir.absolute(), present[0])
@@ -51,7 +51,7 @@ def create_and_lock(work_dir: Path, state_dir: Path | None = None) -> tuple[Layo
             lock = Lock(layout)
         else:
             layout, lock = _lock_and_relocate(root, present, state_dir)
-        restore_work_dir(layout)
+        recreate_work_dir_and_symlink(layout)
     except OSError as error:
         raise WorkDirError(f"cannot use the work directory {root}: {error.strerror} ({error.filename})") from error
     # The work directory `root` may be a symlink, which a user may later replace with a real directory. The worker would then search
@@ -72,7 +72,7 @@ def archive_control_dir(layout: Layout) -> Path:
     return kept
 
 
-def archived_layouts(layout: Layout) -> list[Layout]:
+def list_archived_control_dirs(layout: Layout) -> list[Layout]:
     """Return a layout for each control directory that `archive_control_dir` has renamed."""
     layouts = []
     for path in sorted(layout.control.parent.glob(f"{glob.escape(layout.control.name)}.forgotten-*")):
@@ -82,7 +82,7 @@ def archived_layouts(layout: Layout) -> list[Layout]:
     return layouts
 
 
-def restore_work_dir(layout: Layout) -> None:
+def recreate_work_dir_and_symlink(layout: Layout) -> None:
     """Recreate the work directory and its .sparkd symlink if they are missing. Raises OSError."""
     layout.root.mkdir(mode=0o755, parents=True, exist_ok=True)
     old = layout.root / SUFFIX
@@ -119,7 +119,7 @@ def _lock_and_relocate(root: Path, present: tuple[Path, ...], state_dir: Path | 
     except BaseException:
         lock.release_lock()
         raise
-    if not lock.is_locked_file(layout.control / "lock"):  # The directory was copied to another file system, so it has a new lock file.
+    if not lock.holds_lock_on_path(layout.control / "lock"):  # The directory was copied to another file system, so it has a new lock file.
         lock.release_lock()
         lock = Lock(layout)
     return layout, lock

@@ -12,7 +12,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 
-from .control_dir import restore_work_dir
+from .control_dir import recreate_work_dir_and_symlink
 from .files import Layout, Lock
 from .journal import Journal
 from .pool import Pool
@@ -22,7 +22,9 @@ log = logging.getLogger(__name__)
 CHECK_INTERVAL_S = 1.0
 
 
-async def maintain_directories(layout: Layout, lock: Lock, journal: Journal, pool: Pool, save_state: Callable[[], Awaitable[None]]) -> None:
+async def restore_deleted_files_periodically(
+    layout: Layout, lock: Lock, journal: Journal, pool: Pool, save_state: Callable[[], Awaitable[None]]
+) -> None:
     """Check and repair the directories every second. Raises WorkDirError if another worker locked them after the lock file was deleted."""
     last_error = ""
 
@@ -32,7 +34,7 @@ async def maintain_directories(layout: Layout, lock: Lock, journal: Journal, poo
     while True:
         await asyncio.sleep(CHECK_INTERVAL_S)
         try:
-            await asyncio.to_thread(restore_work_dir, layout)
+            await asyncio.to_thread(recreate_work_dir_and_symlink, layout)
             # The first call of `are_control_files_intact` runs in a thread, because the file system may hang. A process that finishes
             # meanwhile deletes its own files, which causes a false alarm. The second call runs on the event loop, where that race cannot
             # occur.

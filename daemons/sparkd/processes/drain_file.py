@@ -23,7 +23,7 @@ def _maintenance_file_path(layout: Layout) -> Path:
     return layout.control / NAME
 
 
-def read_mode(layout: Layout) -> MaintenanceMode:
+def read_maintenance_mode(layout: Layout) -> MaintenanceMode:
     """Return the requested maintenance mode.
 
     The file exists only while the worker is drained. An unreadable file therefore counts as "out" (accept no new work).
@@ -38,7 +38,7 @@ def read_mode(layout: Layout) -> MaintenanceMode:
     return "end" if wish == "end" else "move" if wish == "move" else "out"
 
 
-def write_mode(layout: Layout, wish: MaintenanceMode) -> None:
+def write_maintenance_mode(layout: Layout, wish: MaintenanceMode) -> None:
     """Store the requested maintenance mode durably. Raises OSError."""
     if wish:
         write_json(str(layout.control), NAME, {"wish": wish})

@@ -120,13 +120,13 @@ class Lock:
         except OSError:
             pass  # The pid is only informational, so a full disk must not prevent locking.
 
-    def is_locked_file(self, path: Path) -> bool:
+    def holds_lock_on_path(self, path: Path) -> bool:
         """Return whether `path` is the locked file, which may have been moved since it was locked."""
         return is_open_file_at_path(self._fd, path)
 
     def exists_on_disk(self) -> bool:
         """Return whether the lock file still exists."""
-        return self.is_locked_file(self._layout.control / "lock")
+        return self.holds_lock_on_path(self._layout.control / "lock")
 
     def relock_if_deleted(self) -> None:
         """Recreate and lock the lock file if it was deleted. Raises WorkDirError if another worker locked it first."""

@@ -41,7 +41,7 @@ class HostHealth:
         self.on_change: Callable[[], None] = lambda: None
         self._disks = [(layout.root, FREE_BYTES), (layout.control, OWN_BYTES)]
         self._scratch = [Path(root) for root in configured_roots(settings)]
-        self._java = _record_working_java(_find_java(settings), layout.control / "java-seen") if runs_java else ""
+        self._java = _record_java_path_to_monitor(_find_java(settings), layout.control / "java-seen") if runs_java else ""
         self._user = os.geteuid() if _user_exists(os.geteuid()) else -1
         self._launcher, self._probe = settings.launcher, True
         self._pending_check: asyncio.Future[None] | None = None
@@ -75,7 +75,7 @@ class HostHealth:
             self.why = why
             self.on_change()
 
-    async def monitor(self) -> None:
+    async def check_health_periodically(self) -> None:
         """Run the checks periodically until cancelled."""
         while True:
             await self.check_now(probe=False)
@@ -139,7 +139,7 @@ def _user_exists(user: int) -> bool:
     return True
 
 
-def _record_working_java(java: str, note: Path) -> str:
+def _record_java_path_to_monitor(java: str, note: Path) -> str:
     """Return the java executable that the health check must monitor, or "" if Java never worked on this host.
 
     The path of a working `java` is saved in the file `note`. A Java that was removed is thus still detected after a worker restart.

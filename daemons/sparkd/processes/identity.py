@@ -20,7 +20,7 @@ from .orphan_scan import restore_live_shim_files
 log = logging.getLogger(__name__)
 
 
-def current_origin(layout: Layout, host: str) -> Origin:
+def current_host_identity(layout: Layout, host: str) -> Origin:
     """Return the origin of a worker that holds the directory's lock and listens on `host`. Raises OSError."""
     addresses: set[str] = set()
     with contextlib.suppress(OSError, UnicodeError):  # The worker reports the error when it binds its port.

@@ -80,7 +80,7 @@ def list_sizes_and_mtimes(directory: Path, root: Path) -> Iterator[tuple[str, li
 
 def unchanged_files(directory: Path) -> set[str]:
     """Return the names of the staged files that the driver has not changed. Raises OSError."""
-    root, staged = read_staged_record(directory)
+    root, staged = read_staged_file_manifest(directory)
     if not any(staged.values()):
         return set()
     staged_ns = (directory / STAGED).stat().st_mtime_ns
@@ -97,7 +97,7 @@ def record_staged_files(directory: Path, root: Path) -> None:
         (directory / STAGED).write_text(json.dumps([str(root.relative_to(directory)), dict(list_sizes_and_mtimes(directory, root))]))
 
 
-def read_staged_record(directory: Path, name: str = "") -> tuple[Path, dict[str, list[int]]]:
+def read_staged_file_manifest(directory: Path, name: str = "") -> tuple[Path, dict[str, list[int]]]:
     """Return the working directory and its recorded files. Plain commands have no record.
 
     Stored by 0.3.0 or earlier: the directories of all drivers, without a record.
@@ -109,7 +109,7 @@ def read_staged_record(directory: Path, name: str = "") -> tuple[Path, dict[str,
     return directory / JOB if root == JOB else directory, files
 
 
-def _condense_paths(paths: set[Path]) -> Iterator[str]:
+def _collapse_paths_to_parents(paths: set[Path]) -> Iterator[str]:
     """Yield a few paths for each top-level name. They are as deep as possible, because fetching a path replaces all its local files."""
     outermost = sorted(path.parts for path in paths if paths.isdisjoint(path.parents))
     for _, group in itertools.groupby(outermost, lambda parts: parts[0]):
@@ -122,14 +122,14 @@ def _condense_paths(paths: set[Path]) -> Iterator[str]:
 
 def list_all_changes(directory: Path) -> tuple[list[str], list[str]]:
     """Return the new paths, and the changed or deleted files. Spark's part files count as their whole data set. Raises OSError."""
-    root, before = read_staged_record(directory)
+    root, before = read_staged_file_manifest(directory)
     unchanged = unchanged_files(directory)
     new = set()
     changed = {name for name, state in before.items() if state and name not in unchanged and not name.endswith(INCOMPLETE)}
     for name, state in list_sizes_and_mtimes(directory, root):
         if state and name not in unchanged and not name.endswith(INCOMPLETE) and ((part := _PART.fullmatch(name)) or name not in before):
             new.add(Path(part[1] if part else name))
-    return list(_condense_paths(new)), sorted(name for name in changed if new.isdisjoint(Path(name).parents))
+    return list(_collapse_paths_to_parents(new)), sorted(name for name in changed if new.isdisjoint(Path(name).parents))
 
 
 def summarize_changes(directory: Path) -> dict[str, Any]:
@@ -208,7 +208,7 @@ def _acquire_shared_lock(record: IO[bytes]) -> None:
 
 
 @contextlib.contextmanager
-def _block_cleanup(directory: Path) -> Iterator[None]:
+def _hold_lock_against_cleanup(directory: Path) -> Iterator[None]:
     """Wait until staged_files.py is not deleting files, and delay its start until the end of the block. Raises _CleanupRunning."""
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):
@@ -220,10 +220,10 @@ def write_listing_or_archive(out: IO[bytes], given: str, name: str = "", offset:
     """Write the script's output."""
     root = directory = Path(os.path.realpath(given))
     try:
-        root = read_staged_record(directory, name)[0]
+        root = read_staged_file_manifest(directory, name)[0]
         top = Path(os.path.realpath(root / name))
         if top.is_relative_to(root):
-            with _block_cleanup(directory):
+            with _hold_lock_against_cleanup(directory):
                 head = _archive_size_and_version(root, top) if name else summarize_changes(directory)
         else:
             head = {"status": 422, "error": f"{name} leads out of the job's directory."}

@@ -205,7 +205,7 @@ class Journal:
         if self._flusher is None and not self._closed:
             self._flusher = asyncio.create_task(self._flush())
 
-    async def remove_processes(self, refs: Iterable[ProcessRef]) -> None:
+    async def remove_process_records(self, refs: Iterable[ProcessRef]) -> None:
         """Remove terminated processes from the journal. Raises OSError."""
         await self._append_and_wait([{"k": "forget", "ref": codec.encode(ref)} for ref in refs])
 

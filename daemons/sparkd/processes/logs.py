@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from .shim import read_log_anchor
+from .shim import read_rotation_offset
 
 NAMES = ("stdout", "stderr")
 LENGTH_LIMIT = 1024 * 1024  # Maximum number of bytes per read.
@@ -61,14 +61,14 @@ def _open_log(directory: Path, name: str, keep: int) -> Iterator[tuple[list[_Fil
     path = str(directory / name)
     for _ in range(OPEN_TRIES):
         with ExitStack() as stack:
-            anchor = read_log_anchor(path)
+            anchor = read_rotation_offset(path)
             found: dict[int, _File] = {}
             # Rotation renames files to higher numbers. In this order, a concurrent rotation can repeat a file but cannot hide one.
             for number in range(max(0, keep) + 1):
                 if file := _open_regular_file(f"{path}.{number}" if number else path):
                     stack.callback(os.close, file.fd)
                     found.setdefault(file.inode, file)
-            if read_log_anchor(path) != anchor:
+            if read_rotation_offset(path) != anchor:
                 continue
             if not found:
                 raise FileNotFoundError(f"the {name} log does not exist")

@@ -29,12 +29,12 @@ def restore_live_shim_files(layout: Layout) -> frozenset[Path]:
     for run, (pid, held) in _find_live_shims(layout).items():
         control = layout.runs_dir / run
         found.add(control.parent)
-        if not _is_same_file(control / "lock", held) or not ((control / "started.json").exists() or _is_about_to_start(control, pid)):
+        if not _is_same_file(control / "lock", held) or not ((control / "started.json").exists() or _is_shim_still_starting(control, pid)):
             _recreate_shim_files(control, pid, held)
     return frozenset(found)
 
 
-def restore_shim_if_alive(control: Path) -> bool:
+def restore_files_if_shim_alive(control: Path) -> bool:
     """Return whether the shim (the parent process of a driver or executor) that uses this directory is alive.
 
     If so, restore its files, which may just have been deleted. Raises OSError.
@@ -49,10 +49,11 @@ def restore_shim_if_alive(control: Path) -> bool:
     return False
 
 
-def restore_moved_shim_if_alive(layout: Layout, control: Path) -> bool:
+def restore_files_if_moved_shim_alive(layout: Layout, control: Path) -> bool:
     """Return whether the shim (the parent of a driver or executor) for the directory `control` is alive, and restore its files if so.
 
-    Unlike `restore_shim_if_alive`, this also finds a shim that was started before the worker's state directory was moved. Raises OSError.
+    Unlike `restore_files_if_shim_alive`, this also finds a shim that was started before the worker's state directory was moved. Raises
+    OSError.
     """
     living = _find_live_shims(layout).get(str(control.relative_to(layout.runs_dir)))
     if living is not None and not _is_same_file(control / "lock", living[1]):
@@ -60,7 +61,7 @@ def restore_moved_shim_if_alive(layout: Layout, control: Path) -> bool:
     return living is not None
 
 
-def _is_about_to_start(control: Path, pid: int) -> bool:
+def _is_shim_still_starting(control: Path, pid: int) -> bool:
     """Return whether the shim (launcher process) `pid` has yet to execute its driver or executor command.
 
     Until then, a missing started.json is normal and must not be restored.

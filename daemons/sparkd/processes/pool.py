@@ -28,7 +28,7 @@ from . import restart_policy as ends
 from . import survivors
 from .active_process import ActiveProcess, TerminationRequested
 from .contact import Contact
-from .control_dir import archived_layouts
+from .control_dir import list_archived_control_dirs
 from .disk import released_shuffles, scratch, shuffle_files, staged_files_sweep, temporary
 from .files import Layout, encode_directory_name, format_write_error, read_json
 from .host_health import HostHealth
@@ -41,7 +41,17 @@ from .orphan_scan import restore_live_shim_files
 from .prefork import ShimLauncher
 from .prepare import Preparer, launch_file_hmac, parse_resource_addresses, restore_from_launch_file, web_ui_fields, write_launch_files
 from .restart_policy import RETRY_S
-from .runs import DELETED, DisconnectTimeout, Run, ShimSpec, Unit, delete_secret_files, remove_old_runs, run_directories, was_prepared
+from .runs import (
+    DELETED,
+    DisconnectTimeout,
+    Run,
+    ShimSpec,
+    Unit,
+    delete_secret_files,
+    has_launch_or_spec_file,
+    list_run_directories,
+    remove_old_runs,
+)
 from .sampling import Sampler
 from .supervise import DISCONNECTED, LONG_RUN_S, NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart
 
@@ -105,7 +115,7 @@ class Pool:
         report = ProcessReport(
             ref, "RUNNING", description.cores, description.memory_mb, started_ms=unix_time_ms(), resources=resources, user=description.owner
         )
-        await self._launch_unless_known(
+        await self._launch_unless_duplicate(
             ActiveProcess(report, description, wait_s=description.backoff_s or 0.0, run_as=run_as, heap_mb=description.heap_mb)
         )
 
@@ -123,7 +133,7 @@ class Pool:
         """Start an executor, or report its state if it already exists. As in Spark, it is LAUNCHING until its process has started."""
         report = ProcessReport(ref, "LAUNCHING", cores, memory_mb, started_ms=unix_time_ms(), resources=resources)
         self.unfinished_apps.add(ref.owner)
-        await self._launch_unless_known(
+        await self._launch_unless_duplicate(
             ActiveProcess(report, application=application, profile_id=profile_id, run_as=run_as, heap_mb=heap_mb)
         )
 
@@ -142,7 +152,7 @@ class Pool:
             self._finished_apps.discard(app_id)
             await run_in_dedicated_thread(scratch.remove_app_directories, self.layout, app_id, self.settings.launcher)
 
-    async def _launch_unless_known(self, process: ActiveProcess) -> None:
+    async def _launch_unless_duplicate(self, process: ActiveProcess) -> None:
         known = self.latest_report(process.ref)
         if known is not None:
             self.on_report(dataclasses.replace(known, seq=0))
@@ -175,16 +185,16 @@ class Pool:
             report = ProcessReport(
                 ref, "KILLED", 0, 0, ended_ms=unix_time_ms(), message=f"{why} (the process was never started on this worker)", runs=0
             )
-            # `_finalize_process` writes the report to the journal, and waits as long as the disk is full. Run it in a separate task, so
-            # that later commands from the leader are not blocked.
+            # `_report_final_state_and_clean_up` writes the report to the journal, and waits as long as the disk is full. Run it in a
+            # separate task, so that later commands from the leader are not blocked.
             self._start_process_task(
-                ActiveProcess(report, end=why), lambda unknown: self._finalize_process(unknown, report.state, report.message)
+                ActiveProcess(report, end=why), lambda unknown: self._report_final_state_and_clean_up(unknown, report.state, report.message)
             )
             return
         if not process.end and process.recording_kill is None:
-            process.recording_kill = asyncio.create_task(self._record_kill(process, why), name=f"kill {ref}")
+            process.recording_kill = asyncio.create_task(self._journal_and_trigger_kill(process, why), name=f"kill {ref}")
 
-    async def _record_kill(self, process: ActiveProcess, why: str) -> None:
+    async def _journal_and_trigger_kill(self, process: ActiveProcess, why: str) -> None:
         ref = process.ref
         if process.report.state not in ACTIVE:  # The process has terminated since the request arrived.
             return
@@ -203,13 +213,13 @@ class Pool:
 
     def renew_disconnect_timeouts(self, sent_s: float) -> None:
         """Restart the disconnect timeouts, because the leader has echoed the heartbeat that was sent at `sent_s`."""
-        self.contact.record_heartbeat_echo(sent_s, [ref for ref, process in self.active.items() if process.needs_leader_contact])
+        self.contact.record_heartbeat_echo(sent_s, [ref for ref, process in self.active.items() if process.needs_heartbeat_echo])
 
     # Queries
 
-    def needs_leader_contact(self) -> bool:
+    def needs_heartbeat_echo(self) -> bool:
         """Return whether the leader must echo the worker's heartbeats."""
-        return self.contact.directory is not None and any(process.needs_leader_contact for process in self.active.values())
+        return self.contact.directory is not None and any(process.needs_heartbeat_echo for process in self.active.values())
 
     def resource_profile_id(self, ref: ProcessRef) -> int:
         """Return the resource profile id of an active executor, or 0 (the default profile) for any other process."""
@@ -240,7 +250,7 @@ class Pool:
         ]
         return (*running, *entries, *begun)
 
-    def owner_display_fields(self, owner: str) -> Mapping[str, str]:
+    def job_display_fields(self, owner: str) -> Mapping[str, str]:
         """Return the display fields of the newest process of a driver or application, or an empty mapping if the id is unknown."""
         known = self._display_fields.get(owner)
         if known is None:
@@ -261,7 +271,7 @@ class Pool:
             return any(layout.attempt_control_dir(ref).is_dir() for ref in refs)
 
         # The records of the processes before `sparkd reset-worker` are in a renamed control directory.
-        if has_attempt_directory(self.layout) or any(map(has_attempt_directory, archived_layouts(self.layout))):
+        if has_attempt_directory(self.layout) or any(map(has_attempt_directory, list_archived_control_dirs(self.layout))):
             return self.layout.process_work_dir(owner, number)
         raise KeyError(f"{owner}/{number}")
 
@@ -329,13 +339,13 @@ class Pool:
         await run_in_dedicated_thread(
             staged_files_sweep.clean_up_terminated_processes, self.layout, self._can_remove_files, self.settings.launcher
         )
-        await run_in_dedicated_thread(staged_files_sweep.clean_up_pre_reset_processes, self.layout, self.settings.launcher)
+        await run_in_dedicated_thread(staged_files_sweep.clean_up_after_worker_reset, self.layout, self.settings.launcher)
 
     def _can_remove_files(self, ref: ProcessRef) -> bool:
         """Return whether a process has terminated, and no task uses its files. The leader may repeat a launch that is not journaled."""
         if ref in self.active or ref in self._cleaning:
             return False
-        return ref in self.finished or not was_prepared(self.layout.attempt_control_dir(ref))
+        return ref in self.finished or not has_launch_or_spec_file(self.layout.attempt_control_dir(ref))
 
     def _adopt_process(self, known: JournaledProcess) -> None:
         process = ActiveProcess(known.report, adopted=True, wait_s=known.wait_s, end=known.end)
@@ -362,7 +372,7 @@ class Pool:
                 continue
             description = body.get("description") or {}
             cores, memory_mb = int(description.get("cores", 0)), int(description.get("memory_mb", 0))
-            runs = max((number for number, _, _ in run_directories(attempt)), default=1)
+            runs = max((number for number, _, _ in list_run_directories(attempt)), default=1)
             held, user = parse_resource_addresses(body), str(description.get("owner", ""))
             report = ProcessReport(ref, "RUNNING", cores, memory_mb, started_ms=unix_time_ms(), runs=runs, resources=held, user=user)
             log.warning("event=adopted_without_journal process=%s run=%d", ref, runs)
@@ -444,7 +454,7 @@ class Pool:
         except OSError as error:
             self._record_disk_error(error)
             why = f"{format_write_error(error, self.journal.path)}; a process cannot start without a journal entry"
-            await self._finalize_process(process, ends.not_started_state(process.ref), why)
+            await self._report_final_state_and_clean_up(process, ends.not_started_state(process.ref), why)
             return
         self.problem = ""
         self.on_report(process.report)
@@ -455,9 +465,9 @@ class Pool:
     def _start_process_task(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
         """Add a process to `active`, and run `work` for it in a new task. That task removes the process when it has terminated."""
         self.active[process.ref] = process
-        process.task = asyncio.create_task(self._run_and_abort_on_error(process, work), name=f"process {process.ref}")
+        process.task = asyncio.create_task(self._run_and_kill_process_on_error(process, work), name=f"process {process.ref}")
 
-    async def _run_and_abort_on_error(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
+    async def _run_and_kill_process_on_error(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
         """Run the task of a process. After an unexpected error, kill the process and report it as failed."""
         try:
             await work(process)
@@ -472,7 +482,9 @@ class Pool:
                     f"; the process may still be running, check for it in {self.layout.attempt_control_dir(process.ref)}/*/started.json"
                 )
                 await self._kill_survivors_and_wait(process)
-            await self._finalize_process(process, "KILLED" if process.end else ends.permanent_failure_state(process.ref), message)
+            await self._report_final_state_and_clean_up(
+                process, "KILLED" if process.end else ends.permanent_failure_state(process.ref), message
+            )
 
     async def _kill_after_error(self, process: ActiveProcess) -> bool:
         """Kill the current run after an unexpected error. Return False if the run's termination could not be confirmed."""
@@ -481,9 +493,9 @@ class Pool:
                 if process.run is None:
                     self._attach_latest_run(process)
                 if process.run is not None:
-                    # Send the signal first, because `read_exit_or_attach` may raise the same error again.
+                    # Send the signal first, because `read_exit_or_start_monitoring` may raise the same error again.
                     process.run.terminate()
-                    if await process.run.read_exit_or_attach() is None:
+                    if await process.run.read_exit_or_start_monitoring() is None:
                         await self._terminate_run(process, process.run)
                 return True
             except Exception:
@@ -497,7 +509,7 @@ class Pool:
         The process may have been started before the worker restarted. In that case it is monitored instead of started again.
         """
         order: ShimSpec | Exit | None = None
-        exit_ = await self._wait_for_existing_run(process)
+        exit_ = await self._wait_for_adopted_run_exit(process)
         try:
             while True:
                 if exit_ is None:
@@ -523,7 +535,7 @@ class Pool:
         if process.adopted:
             await process.await_unless_terminated(self.leader_contact.wait())
         order = previous
-        if not isinstance(order, ShimSpec) or not await process.await_unless_terminated(self._try_reuse_preparation(process, order)):
+        if not isinstance(order, ShimSpec) or not await process.await_unless_terminated(self._try_reuse_previous_launch(process, order)):
             order = await self._prepare_shim_spec(process)
         if isinstance(order, ShimSpec) and process.disconnect_timeout_s is not None:
             timeout = await process.await_unless_terminated(self._start_disconnect_timeout(process, process.disconnect_timeout_s))
@@ -534,11 +546,11 @@ class Pool:
         """Wait for a run's remaining processes, and record its stop reason and usage. Return the exit with its explanation."""
         if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
             await self._kill_survivors_and_wait(process)
-        if exit_.killed and process.adopted and process.may_be_repeated:
+        if exit_.killed and process.adopted and process.may_be_retried_by_leader:
             process.stop = process.stop or "the worker was stopped or drained"  # The previous worker process had the reason.
         if exit_.lost == DISCONNECTED:
             process.stop = process.stop or "the disconnect timeout expired"
-        exit_ = ends.explain_oom_kill(process, exit_)
+        exit_ = ends.add_oom_explanation(process, exit_)
         self.sampler.record_exit(process, exit_.cpu_s, exit_.peak_mb if exit_.oom == "limit" else 0)
         return exit_
 
@@ -559,14 +571,14 @@ class Pool:
     async def _finalize_exited_process(self, process: ActiveProcess, final: FinalState, exit_: Exit) -> None:
         process.report = dataclasses.replace(process.report, over_limit=exit_.oom == "limit" or None)
         code = None if process.end or process.stop else exit_.code
-        await self._finalize_process(process, final.state, final.message, code, exit_.ended_ms)
+        await self._report_final_state_and_clean_up(process, final.state, final.message, code, exit_.ended_ms)
 
     async def _finalize_failed_preparation(self, process: ActiveProcess, error: FetchError | LaunchError) -> None:
         movable = isinstance(error, HostLaunchError) or (
             isinstance(error, TransientLaunchError) and ends.can_retry_on_other_worker(process.ref)
         )
         final = ends.state_after_failed_preparation(process, str(error), movable, await self.health.check_now())
-        await self._finalize_process(process, final.state, final.message)
+        await self._report_final_state_and_clean_up(process, final.state, final.message)
 
     async def _start_disconnect_timeout(self, process: ActiveProcess, seconds: float) -> DisconnectTimeout:
         """Wait for a new echo. If the leader has given up the attempt in the meantime, its kill request precedes that echo."""
@@ -577,7 +589,7 @@ class Pool:
             await asyncio.shield(process.recording_kill)
         return DisconnectTimeout(seconds, str(self.contact.contact_file_path(process.ref)), contact_s)
 
-    async def _try_reuse_preparation(self, process: ActiveProcess, order: ShimSpec) -> bool:
+    async def _try_reuse_previous_launch(self, process: ActiveProcess, order: ShimSpec) -> bool:
         """Empty the temporary directory for a restart. Return False if the restart needs a new preparation. Raises HostLaunchError."""
         if await self.preparer.read_inherited_defaults(process) != process.prepared_defaults:
             return False
@@ -630,7 +642,7 @@ class Pool:
                 log.warning("event=waiting_for_processes process=%s remaining=%r", process.ref, logged := left)
             await asyncio.sleep(RETRY_S)
 
-    async def _wait_for_existing_run(self, process: ActiveProcess) -> Exit | None:
+    async def _wait_for_adopted_run_exit(self, process: ActiveProcess) -> Exit | None:
         """If the process was started before the worker restarted, wait for it and return its exit. Return None if it never started."""
         attempt = self.layout.attempt_control_dir(process.ref)
         # A process that was started before the worker restarted may still be running although its files were deleted. Scan /proc to
@@ -639,8 +651,8 @@ class Pool:
             await self._restore_shim_files()
             self._attach_latest_run(process)
         if process.run is None:
-            return None if was_prepared(attempt) else Exit(lost=DELETED, ended_ms=unix_time_ms())
-        exit_ = await process.run.read_exit_or_attach() or await self._wait_for_exit_or_terminate(process, process.run)
+            return None if has_launch_or_spec_file(attempt) else Exit(lost=DELETED, ended_ms=unix_time_ms())
+        exit_ = await process.run.read_exit_or_start_monitoring() or await self._wait_for_exit_or_terminate(process, process.run)
         if exit_.error_code == NEVER_STARTED:
             log.info("event=never_started process=%s run=%d", process.ref, process.report.runs)
             return None
@@ -648,7 +660,7 @@ class Pool:
 
     def _attach_latest_run(self, process: ActiveProcess) -> bool:
         """Set `process.run` to the newest run directory. Return False if the current run has no directory."""
-        runs = run_directories(self.layout.attempt_control_dir(process.ref))
+        runs = list_run_directories(self.layout.attempt_control_dir(process.ref))
         if not runs or runs[-1][0] < process.report.runs:
             return False
         number, _, control = runs[-1]
@@ -660,7 +672,7 @@ class Pool:
     async def _start_run_and_wait(self, process: ActiveProcess, order: ShimSpec) -> Exit:
         """Start one run and wait for its exit. A disk error is returned as an Exit with the error code UNWRITABLE."""
         attempt = self.layout.attempt_control_dir(process.ref)
-        tries = [try_number for number, try_number, _ in run_directories(attempt) if number == process.report.runs]
+        tries = [try_number for number, try_number, _ in list_run_directories(attempt) if number == process.report.runs]
         run = process.run = Run(attempt / f"{process.report.runs}-{max(tries, default=0) + 1}", self.layout)
         log.info("event=start process=%s run=%d", process.ref, process.report.runs)
         # Do not let a cancellation interrupt the start. The worker could otherwise lose track of a process that is half started.
@@ -674,7 +686,7 @@ class Pool:
             # The command could not start because the disk is not writable. Do not call `run.find`, which would wait until it can record
             # the failure on disk. A kill request would be delayed for just as long.
             return dataclasses.replace(failed, ended_ms=unix_time_ms())
-        exit_ = await run.read_exit_or_attach() or await self._wait_for_exit_or_terminate(process, run)
+        exit_ = await run.read_exit_or_start_monitoring() or await self._wait_for_exit_or_terminate(process, run)
         if failed is not None and exit_.error_code == NEVER_STARTED:
             return dataclasses.replace(exit_, error=failed.error, error_code=failed.error_code)
         return exit_
@@ -758,15 +770,17 @@ class Pool:
     async def _finalize_unstarted_process(self, process: ActiveProcess) -> None:
         """Handle a kill or stop request for a process that is not running, because it has not started yet or is waiting for a restart."""
         if process.end:
-            await self._finalize_process(process, "KILLED", process.end)
+            await self._report_final_state_and_clean_up(process, "KILLED", process.end)
         elif process.is_supervised and process.report.message:  # The driver is waiting for a supervised restart.
-            await self._finalize_process(process, "RELAUNCHING", f"{process.stop} ({process.report.message})")
+            await self._report_final_state_and_clean_up(process, "RELAUNCHING", f"{process.stop} ({process.report.message})")
         elif self._for_good:
-            await self._finalize_process(process, ends.not_started_state(process.ref), process.stop)
+            await self._report_final_state_and_clean_up(process, ends.not_started_state(process.ref), process.stop)
         else:  # Record no final state. The worker then starts the process after its own restart.
             process.over.set()
 
-    async def _finalize_process(self, process: ActiveProcess, state: str, message: str, code: int | None = None, ended_ms: int = 0) -> None:
+    async def _report_final_state_and_clean_up(
+        self, process: ActiveProcess, state: str, message: str, code: int | None = None, ended_ms: int = 0
+    ) -> None:
         sample = self.sampler.usage.get(process.ref)
         usage = sample.without_live_measurements() if sample else None
         report = dataclasses.replace(
@@ -787,7 +801,7 @@ class Pool:
         if process.run is not None:
             process.run.close()
         delete_secret_files(self.layout.attempt_control_dir(process.ref))
-        if process.needs_leader_contact and self.contact.directory is not None:
+        if process.needs_heartbeat_echo and self.contact.directory is not None:
             self.contact.remove_contact_file(process.ref)
         try:
             await self._remove_process_files(process)
@@ -811,7 +825,10 @@ class Pool:
             return
         within = await asyncio.to_thread(scratch.recorded_directories, self.layout, ref.owner)
         if within:
-            auth, unit = security.apply_owner_secret(shuffle.auth, run_as), Unit(self.settings.launcher, run_as.account) if run_as else None
+            auth, unit = (
+                security.auth_with_owner_secret(shuffle.auth, run_as),
+                Unit(self.settings.launcher, run_as.account) if run_as else None,
+            )
             served = await shuffle_files.clean_up_after_executor(shuffle.port, ref.owner, ref.number, within, shuffle.keep_rdds, auth, unit)
             await asyncio.to_thread(released_shuffles.record_block_directories, self.layout, ref, served)
 
@@ -861,7 +878,7 @@ class Pool:
                 del self.finished[ref]
                 self._display_fields.pop(ref.owner, None)
             if gone:
-                task = asyncio.ensure_future(self.journal.remove_processes(gone))
+                task = asyncio.ensure_future(self.journal.remove_process_records(gone))
                 task.add_done_callback(lambda done: done.cancelled() or done.exception())
 
     def _load_launch_file(self, process: ActiveProcess) -> None:

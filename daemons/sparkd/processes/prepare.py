@@ -115,16 +115,16 @@ class Preparer:
         if description is None or not description.inherits_cluster_defaults:
             return None
         return await asyncio.to_thread(
-            host_defaults.read_defaults, self._host_launch_context(self.homes.home_for_version(description.spark_line))
+            host_defaults.read_defaults, self._context_for_reading_spark_conf(self.homes.home_for_version(description.spark_line))
         )
 
     def conf_directories(self) -> set[Path]:
         """Return the configuration directories from which the drivers of all installed Spark versions inherit."""
         homes = (self.homes.first, *self.homes.home_paths())
-        directories = (conf_dir(launch.base_environment(self._host_launch_context(home), {})) for home in homes)
+        directories = (conf_dir(launch.base_environment(self._context_for_reading_spark_conf(home), {})) for home in homes)
         return {directory for directory in directories if directory is not None}
 
-    def _host_launch_context(self, home: Path | None) -> launch.LaunchContext:
+    def _context_for_reading_spark_conf(self, home: Path | None) -> launch.LaunchContext:
         """Return a launch context that belongs to no process, for finding the configuration of a Spark home."""
         return self._build_launch_context(self.layout.control, self.layout.root, home)
 
@@ -172,7 +172,7 @@ class Preparer:
         real_directory = await asyncio.to_thread(os.path.realpath, directory)  # A JVM's working directory has no symbolic links either.
         place = dataclasses.replace(place, driver_dir=real_directory, started_ms=process.report.started_ms)
         if description.inherits_cluster_defaults:
-            description = await asyncio.to_thread(host_defaults.add_to_driver, description, place)
+            description = await asyncio.to_thread(host_defaults.add_host_defaults_to_driver, description, place)
         on_missing = functools.partial(self.on_missing_uploads, process)
         if description.uploads and process.run_as is None:
             description = await staging.download_and_stage_uploads(description, directory, self.settings, self.leader, on_missing)
@@ -189,13 +189,13 @@ class Preparer:
             description = dataclasses.replace(description, resource=description.resource or decoded.jar_url, payload=b"")
         dirs = await self._ensure_scratch_dirs(process)
         if process.run_as is not None:
-            place = await asyncio.to_thread(self._owner_launch_context, place, process.run_as, dirs)
+            place = await asyncio.to_thread(self._context_with_owner_account, place, process.run_as, dirs)
         local_dirs = driver_scratch.select_local_dirs(
             process.description, submitted_command, place, scratch.configured_roots(self.settings), dirs
         )
         description, command = driver_scratch.set_local_dirs_variable(description, command, local_dirs)
         place = await self._add_tmp_dir_to_context(place, process)
-        auth = security.apply_owner_secret(self.settings.spark_auth, process.run_as)
+        auth = security.auth_with_owner_secret(self.settings.spark_auth, process.run_as)
         is_restart = process.prepared_defaults is not None
         request = driver.Request(process.ref, description, command, place, str(directory), auth, process.report.resources, is_restart)
         if process.run_as is None:
@@ -214,7 +214,7 @@ class Preparer:
         described = await asyncio.to_thread(self._decode_app_description, application)
         dirs = await self._ensure_scratch_dirs(process)
         if process.run_as is not None:
-            place = await asyncio.to_thread(self._owner_launch_context, place, process.run_as, dirs)
+            place = await asyncio.to_thread(self._context_with_owner_account, place, process.run_as, dirs)
         elif self.shuffle is not None and place.spark_home:
             roots = scratch.configured_roots(self.settings) or (str(self.layout.root),)
             await self.shuffle.ensure_running(place.spark_home, launch.base_environment(place, {}), roots)
@@ -251,7 +251,7 @@ class Preparer:
         async with self._one_at_a_time:
             return await asyncio.to_thread(create_and_share_dirs)
 
-    def _owner_launch_context(self, place: launch.LaunchContext, run_as: RunAs, dirs: Sequence[str]) -> launch.LaunchContext:
+    def _context_with_owner_account(self, place: launch.LaunchContext, run_as: RunAs, dirs: Sequence[str]) -> launch.LaunchContext:
         """Return a launch context with the owner's secret, account and scratch directories. Raises LaunchError."""
         settings = self.settings
         cluster_secrets = (settings.cluster_secret, *settings.cluster_secrets.accepted)

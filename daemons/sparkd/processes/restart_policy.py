@@ -8,7 +8,17 @@ import signal
 from ..core.diagnosis import HOST_OOM
 from ..core.values import ProcessRef
 from .active_process import ActiveProcess
-from .supervise import NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart, decide_restart, describe_exit, restart_with_backoff
+from .supervise import (
+    NEVER_STARTED,
+    TRANSIENT,
+    UNWRITABLE,
+    Exit,
+    FinalState,
+    Restart,
+    build_restart_decision,
+    decide_restart,
+    describe_exit,
+)
 
 RETRY_S = 1.0  # Delay before a failed disk write is retried.
 PREPARATION_ATTEMPTS = 3  # The attempts are limited, because a driver's owner can fake a TransientLaunchError.
@@ -48,7 +58,7 @@ def should_retry_start(process: ActiveProcess, transient: bool = False) -> bool:
     return process.is_supervised and not process.end and (transient or process.ref.number > 1 or process.report.runs > 1)
 
 
-def explain_oom_kill(process: ActiveProcess, exit_: Exit) -> Exit:
+def add_oom_explanation(process: ActiveProcess, exit_: Exit) -> Exit:
     """Return an exit with the explanation of its OOM kill, if there was one."""
     if not exit_.oom:
         return exit_
@@ -81,7 +91,7 @@ def decide_after_exit(process: ActiveProcess, exit_: Exit, health_error: str) ->
 
 def _state_after_stop(process: ActiveProcess) -> str:
     """Return the state after a stop, a drain or a disconnect timeout. KILLED would be wrong, because no user requested a kill."""
-    if process.is_supervised or process.is_description_lost or process.may_be_repeated:
+    if process.is_supervised or process.is_description_lost or process.may_be_retried_by_leader:
         return "RELAUNCHING"  # The leader queues a supervised driver again immediately.
     return "FAILED" if process.ref.kind == "driver" else "LOST"
 
@@ -95,7 +105,7 @@ def _decide_after_failed_start(process: ActiveProcess, exit_: Exit, health_error
             return Restart(RETRY_S, process.wait_s, exit_.error)
         return FinalState(not_started_state(process.ref), exit_.error)
     if exit_.error and should_retry_start(process, exit_.error_code in (TRANSIENT, NEVER_STARTED)):
-        return restart_with_backoff(process.wait_s, exit_.error)
+        return build_restart_decision(process.wait_s, exit_.error)
     return None
 
 

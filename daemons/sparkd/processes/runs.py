@@ -34,7 +34,7 @@ from ..core.values import Json
 from ..util.clock import unix_time_ms
 from . import launcher, shim
 from .files import Layout, read_json, write_private_json
-from .orphan_scan import restore_moved_shim_if_alive, restore_shim_if_alive
+from .orphan_scan import restore_files_if_moved_shim_alive, restore_files_if_shim_alive
 from .prefork import ShimLauncher
 from .supervise import NEVER_STARTED, UNWRITABLE, Exit
 
@@ -171,7 +171,7 @@ class Run:
         except (OSError, ValueError, KeyError, TypeError):
             return None
 
-    async def read_exit_or_attach(self) -> Exit | None:
+    async def read_exit_or_start_monitoring(self) -> Exit | None:
         """Return how the process exited, or None if it is still running.
 
         After None, the caller can call `wait_for_exit`. If the shim (the parent of the process) is still starting, this method waits until
@@ -184,7 +184,7 @@ class Run:
                 ended = self._read_exit_json()
                 if ended is None and await asyncio.to_thread(self._lock_is_free):
                     # The shim may have exited since the first check, so read exit.json again now that the lock is free.
-                    ended = self._read_exit_json() or await asyncio.to_thread(self._reap_dead_shim)
+                    ended = self._read_exit_json() or await asyncio.to_thread(self._record_exit_of_dead_shim)
                 if ended is not None:
                     return ended
                 self.started = self._read_started_json()
@@ -202,8 +202,8 @@ class Run:
         """Wait for the run to terminate and return its exit."""
         while True:
             await self._wait_for_shim_exit()
-            # The shim process appears to have exited. `read_exit_or_attach` confirms that from the lock file and exit.json.
-            ended = await self.read_exit_or_attach()
+            # The shim process appears to have exited. `read_exit_or_start_monitoring` confirms that from the lock file and exit.json.
+            ended = await self.read_exit_or_start_monitoring()
             if ended is not None:
                 return ended
 
@@ -303,7 +303,7 @@ class Run:
             os.close(fd)
         return True
 
-    def _reap_dead_shim(self) -> Exit | None:
+    def _record_exit_of_dead_shim(self) -> Exit | None:
         """Determine the outcome of a run whose shim (parent process) left no exit.json. Return None if the caller must check again.
 
         If the command was started, its remaining processes are killed. If not, "never started" is written to exit.json, which prevents a
@@ -321,16 +321,16 @@ class Run:
             started = self._read_started_json()
             # Getting the lock does not prove that the shim (the command's parent) is dead, because its lock file may have been deleted.
             # Check /proc as well. A live shim will still write exit.json itself.
-            if restore_shim_if_alive(self.control) or (started is not None and self._is_shim_alive(started)):
+            if restore_files_if_shim_alive(self.control) or (started is not None and self._is_shim_alive(started)):
                 return None
-            if self._layout is not None and restore_moved_shim_if_alive(self._layout, self.control):
+            if self._layout is not None and restore_files_if_moved_shim_alive(self._layout, self.control):
                 return None
             ended = self._read_exit_json()
             if ended is not None:
                 return ended
             now_ms = unix_time_ms()
             if started is None:
-                never = self.started is None and was_prepared(self.control.parent, self.control)
+                never = self.started is None and has_launch_or_spec_file(self.control.parent, self.control)
                 result: dict[str, object] = {"error": NEVER, "error_code": NEVER_STARTED} if never else {"lost": DELETED}
                 result["ended_ms"] = now_ms
                 shim.write_json(str(self.control), "exit.json", result, "exit.tmp")
@@ -369,7 +369,7 @@ class Run:
             return Exit(lost=f"{self.control / 'exit.json'} cannot be read: {type(error).__name__}", ended_ms=unix_time_ms())
 
 
-def run_directories(attempt: Path) -> list[tuple[int, int, Path]]:
+def list_run_directories(attempt: Path) -> list[tuple[int, int, Path]]:
     """Return the run number, try number and path of each RUN-TRY subdirectory of `attempt`, oldest first."""
     matches = ((RUN_NAME.fullmatch(path.name), path) for path in attempt.glob("*-*"))
     return sorted((int(match[1]), int(match[2]), path) for match, path in matches if match)
@@ -380,7 +380,7 @@ def remove_old_runs(attempt: Path) -> None:
     trash = attempt / "removed"
     try:
         shutil.rmtree(trash, ignore_errors=True)  # An earlier worker may have been killed during a removal.
-        for _, _, path in run_directories(attempt)[:-1]:
+        for _, _, path in list_run_directories(attempt)[:-1]:
             # Rename the directory first, so that all its files disappear together. A delayed shim (launcher process) that found
             # spec.json but no exit.json would start the command again.
             shutil.rmtree(path.rename(trash))
@@ -388,7 +388,7 @@ def remove_old_runs(attempt: Path) -> None:
         log.warning("event=old_runs_not_removed directory=%s why=%s", attempt, error)
 
 
-def was_prepared(attempt: Path, run: Path | None = None) -> bool:
+def has_launch_or_spec_file(attempt: Path, run: Path | None = None) -> bool:
     """Return whether launch.json or spec.json exists. Both files are written before a process starts.
 
     Callers use this when started.json is missing. A cleanup that deleted started.json would also have deleted these two older files.

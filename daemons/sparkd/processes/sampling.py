@@ -24,7 +24,7 @@ SAMPLE_S = 3.0
 UNSHARED_STATE = ".unshared-state"
 
 
-def _has_unshared_checkpoint(process: ActiveProcess) -> bool:
+def _has_local_checkpoint_marker(process: ActiveProcess) -> bool:
     """Return whether a process is an executor that has found a checkpoint that its driver does not share."""
     spec = process.run.read_shim_spec() if process.run and process.ref.kind == "executor" else None
     return spec is not None and os.path.lexists((spec.working_directory or spec.directory) / UNSHARED_STATE)
@@ -62,10 +62,10 @@ class Sampler:
         for pid, reading in (await asyncio.to_thread(self._measure_runs, {pid: run for pid, (_, run) in shims.items()})).items():
             process, run = shims[pid]
             if run.shim_pid:  # The run may have ended during the measurement.
-                self._record_reading(process, reading)
+                self._record_usage_sample(process, reading)
         measured = [process for process, _ in shims.values() if process.ref in self.usage]
-        for process in await asyncio.to_thread(lambda: list(filter(_has_unshared_checkpoint, measured))):
-            self._record_unshared_checkpoint(process.ref)
+        for process in await asyncio.to_thread(lambda: list(filter(_has_local_checkpoint_marker, measured))):
+            self._record_local_checkpoint_warning(process.ref)
         all_notices = await asyncio.to_thread(lambda: list(map(_read_notices, measured)))
         for process, reported in zip(measured, all_notices, strict=True):
             if process.run and process.run.shim_pid:  # Otherwise `record_exit` may already have recorded newer notices.
@@ -92,21 +92,21 @@ class Sampler:
     def record_exit(self, process: ActiveProcess, cpu_s: float | None, peak_mb: int = 0) -> None:
         """Record the end of a run. `cpu_s` is the shim's total, which includes the time since the last sample, or None if unknown."""
         if cpu_s is not None or process.ref in self.usage:
-            self._record_reading(process, Reading(0, cpu_s or 0.0), running=False)
+            self._record_usage_sample(process, Reading(0, cpu_s or 0.0), running=False)
             usage = self.usage[process.ref]
             self.usage[process.ref] = dataclasses.replace(usage, peak_memory_mb=max(usage.peak_memory_mb, peak_mb))
-            if _has_unshared_checkpoint(process):  # A short stream can end between two samples.
-                self._record_unshared_checkpoint(process.ref)
+            if _has_local_checkpoint_marker(process):  # A short stream can end between two samples.
+                self._record_local_checkpoint_warning(process.ref)
         self._record_notices(process.ref, _read_notices(process))
 
     def _record_notices(self, ref: ProcessRef, reported: Notices | None) -> None:
         if reported is not None:  # The notices stay if the program empties its directory.
             self.usage[ref] = dataclasses.replace(self.usage.get(ref, Usage()), notices=reported)
 
-    def _record_unshared_checkpoint(self, ref: ProcessRef) -> None:
+    def _record_local_checkpoint_warning(self, ref: ProcessRef) -> None:
         self.usage[ref] = dataclasses.replace(self.usage[ref], unshared_state=True)
 
-    def _record_reading(self, process: ActiveProcess, reading: Reading, running: bool = True) -> None:
+    def _record_usage_sample(self, process: ActiveProcess, reading: Reading, running: bool = True) -> None:
         old, now_s = self.usage.get(process.ref, Usage()), time.monotonic()
         # After a worker restart, the first reading overlaps with the saved CPU time.
         run, offset_s, read_s = self._runs.get(process.ref, (process.run, max(0.0, old.cpu_s - reading.cpu_s), 0.0))

@@ -83,18 +83,18 @@ RESERVED = 4096  # Bytes reserved for exit.json (one disk block).
 NOTICE = b"\n[sparkd: output was lost here, the file could not be written: %s]\n"
 
 
-def log_anchor_path(log: str) -> str:
+def rotation_offset_file_path(log: str) -> str:
     """Return the path of a log's anchor file."""
     return os.path.join(os.path.dirname(log), f".{os.path.basename(log)}.anchor")
 
 
-def read_log_anchor(log: str) -> tuple[int, int]:
+def read_rotation_offset(log: str) -> tuple[int, int]:
     """Return the inode of the log's most recently rotated file, and the offset in the whole output at which that file ends.
 
     The anchor keeps offsets stable after rotation has deleted the start of the output. A log that was never rotated has the anchor (0, 0).
     """
     try:
-        fd = os.open(log_anchor_path(log), os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        fd = os.open(rotation_offset_file_path(log), os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         try:
             inode, end = map(int, os.read(fd, 64).split())
         finally:
@@ -127,7 +127,7 @@ class Log:
     def _rotate_log(self) -> None:
         previous, self.fd = self.fd, -1
         try:
-            self._write_log_anchor(os.fstat(previous).st_ino)
+            self._write_rotation_offset(os.fstat(previous).st_ino)
             for number in range(self.keep, 0, -1):
                 older = self.path if number == 1 else f"{self.path}.{number - 1}"
                 try:
@@ -140,12 +140,12 @@ class Log:
         finally:
             os.close(previous)  # Close it last, so that the new file cannot reuse the inode number in the anchor.
 
-    def _write_log_anchor(self, inode: int) -> None:
-        """Record the offset at which the current file ends (see `read_log_anchor`).
+    def _write_rotation_offset(self, inode: int) -> None:
+        """Record the offset at which the current file ends (see `read_rotation_offset`).
 
         Errors are ignored, because rotation frees disk space.
         """
-        anchored, end = read_log_anchor(self.path)
+        anchored, end = read_rotation_offset(self.path)
         for number in range(self.keep + 1):
             try:
                 status = os.lstat(f"{self.path}.{number}" if number else self.path)
@@ -154,7 +154,7 @@ class Log:
             if status.st_ino == anchored:
                 break
             end += status.st_size
-        path = log_anchor_path(self.path)
+        path = rotation_offset_file_path(self.path)
         try:
             fd = os.open(f"{path}.tmp", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW | os.O_NONBLOCK, 0o644)
             with os.fdopen(fd, "w", encoding="ascii") as file:
@@ -167,7 +167,7 @@ class Log:
         """Return the Unix time of the next time-based rotation."""
         return (time.time() // self.interval_s + 1) * self.interval_s if self.interval_s else float("inf")
 
-    def _handle_deleted_log(self) -> None:
+    def _close_deleted_log_after_delay(self) -> None:
         """Handle a log file that was deleted while open. After DELETING_S seconds, close it so that `write` creates a new file."""
         self.deleted_s = self.deleted_s or time.monotonic()
         if time.monotonic() - self.deleted_s >= DELETING_S:
@@ -179,7 +179,7 @@ class Log:
         """Append output. Never raises."""
         try:
             if self.fd >= 0 and os.fstat(self.fd).st_nlink == 0:
-                self._handle_deleted_log()
+                self._close_deleted_log_after_delay()
             if self.fd < 0:
                 self._open_log_file()
             if self.until_s < float("inf") and time.time() >= self.until_s:
@@ -320,7 +320,7 @@ class Shim:
         self.verifier: Any = None  # A verifier.Verifier, if the spec sets "worker_url".
         self.link = LauncherLink(spec["unit"]["socket"]) if spec.get("unit") else None
         # The import cannot wait until the command exits, because an upgrade may have removed the file by then.
-        self.result_sync: Any = import_sibling("result_sync") if "results" in spec else None
+        self.result_sync: Any = import_sibling_module("result_sync") if "results" in spec else None
 
     def start_command(self) -> str:
         """Write started.json and then start the command. Return an error message, or "" on success."""
@@ -365,7 +365,7 @@ class Shim:
             return str(error)
         try:
             with open(os.path.join(self.control, "unit.json"), "w", encoding="ascii") as file:
-                json.dump(link.state | process_identity(link.state["pid"]), file)
+                json.dump(link.state | read_start_time_and_cgroups(link.state["pid"]), file)
         except OSError:
             pass  # Only the usage samples and survivors.py use this file.
         return ""
@@ -462,7 +462,7 @@ class Shim:
                 self.signal_all_processes(signal.SIGKILL)
                 self.kills += 1
                 self.deadline = time.monotonic() + KILL_INTERVAL_S
-            self.handle_events(poll, wakeup)
+            self.poll_and_dispatch_events(poll, wakeup)
         self.reap_children()
         self.copy_remaining_output()
 
@@ -478,7 +478,7 @@ class Shim:
             poll.register(self.link.socket, select.POLLIN)
         return poll
 
-    def handle_events(self, poll: select.poll, wakeup: int) -> None:
+    def poll_and_dispatch_events(self, poll: select.poll, wakeup: int) -> None:
         """Wait for events, at most until the next signal is due, and handle them."""
         deadline = self.sigterm_deadline if self.deadline is None else self.deadline
         wait_ms = None if deadline is None else max(0.0, deadline - time.monotonic()) * 1000 + 1
@@ -497,9 +497,9 @@ class Shim:
         """Send SIGTERM to the descendants of a command that has exited with `status`, unless they have already received it."""
         if self.deadline is None:  # The command exited on its own, but some descendants are still running.
             if self.sigterm_deadline is None:
-                self.sigterm_deadline = time.monotonic() + (JVM_EXIT_S if self.runs_shutdown_hooks(status) else 0)
+                self.sigterm_deadline = time.monotonic() + (JVM_EXIT_S if self.must_wait_for_jvm_shutdown(status) else 0)
             if time.monotonic() >= self.sigterm_deadline:
-                self.begin_termination(self.leftover_timeout_s(status))
+                self.begin_termination(self.descendant_grace_period_s(status))
         elif self.spared:
             self.begin_termination(self.deadline - time.monotonic())
 
@@ -510,14 +510,14 @@ class Shim:
                 if not self.copy_output_to_log(reader):
                     break
 
-    def runs_shutdown_hooks(self, status: int) -> bool:
+    def must_wait_for_jvm_shutdown(self, status: int) -> bool:
         """Return whether the command is a Python driver that has exited by itself, so that its JVM must shut down cleanly."""
         return bool(self.spec.get("main_first")) and status >= 0
 
-    def leftover_timeout_s(self, status: int) -> float:
+    def descendant_grace_period_s(self, status: int) -> float:
         """Return the time from SIGTERM to SIGKILL for the descendants of a command that has exited with `status`."""
         grace_s: float = self.spec["terminate_timeout_s"]
-        if self.runs_shutdown_hooks(status):
+        if self.must_wait_for_jvm_shutdown(status):
             return max(SHUTDOWN_HOOKS_S, grace_s)
         return min(LEFTOVER_S, grace_s)
 
@@ -529,7 +529,7 @@ class Shim:
             self.kill_requested = True
             self.begin_termination(grace_s)
         elif self.deadline is None:
-            self.begin_termination(min(self.leftover_timeout_s(self.status), grace_s))
+            self.begin_termination(min(self.descendant_grace_period_s(self.status), grace_s))
         else:
             self.deadline = min(self.deadline, time.monotonic() + grace_s)
 
@@ -590,21 +590,21 @@ class Shim:
                 except OSError:
                     pass
 
-    def sync_results(self) -> None:
+    def fsync_logs_and_results(self) -> None:
         """Flush the logs and the files of a command that has exited. Raises OSError."""
         logs = os.path.dirname(self.spec["stdout"])
         if not self.spec.get("unit", {}).get("account"):
             self.result_sync.sync_process_directory(logs)
             return
         try:
-            self.sync_as_account()
+            self.fsync_results_as_job_account()
         except LauncherError as error:  # An upgrade or a host shutdown must not fail a job that has succeeded.
             _, stderr = self.logs.values()
             stderr.append_to_log(f"[sparkd: flushing the whole file system instead of the job's files: {error}]\n".encode(errors="replace"))
             self.result_sync.sync_file_system(logs)
         self.result_sync.sync_process_directory(logs, excluded=os.path.basename(self.spec["results"]))
 
-    def sync_as_account(self) -> None:
+    def fsync_results_as_job_account(self) -> None:
         """Run result_sync.py under the command's account. Raises LauncherError if the script cannot run, and OSError if a flush fails."""
         unit = self.spec["unit"]
         argv = [sys.executable, "-I", "-S", self.result_sync.__file__, self.spec["results"]]
@@ -624,7 +624,7 @@ class Shim:
         if code != 0:
             raise LauncherError(message or "result_sync.py was killed", host=True)
 
-    def describe_exit(self, error: str) -> dict[str, object]:
+    def build_exit_record(self, error: str) -> dict[str, object]:
         """Return the fields of exit.json that describe how the command ended."""
         result: dict[str, object] = {
             "started_ms": self.started_ms,
@@ -646,22 +646,22 @@ class Shim:
             result["lost"] = DISCONNECTED
         return result
 
-    def sync_results_and_record_exit(self, error: str = "") -> None:
+    def fsync_results_and_record_exit(self, error: str = "") -> None:
         """Flush a successful command's results, and write exit.json.
 
         If the command was started, the write is retried until a full or read-only disk is writable again.
         """
-        result = self.describe_exit(error)
+        result = self.build_exit_record(error)
         if self.result_sync and result.get("exit_code") == 0 and not self.kill_requested:
             try:
-                self.sync_results()
+                self.fsync_logs_and_results()
             except OSError as failure:
                 del result["exit_code"]
                 result["lost"] = NOT_SYNCED % str(failure)[:SYNC_ERROR_LENGTH]
         left = list_descendants()
         if left:
             result["message"] = f"processes still running after SIGKILL: {[pid for pid, _ in left[:20]]}"
-            result["survivors"] = [[pid, process_identity(pid).get("start")] for pid, _ in left[:100]]
+            result["survivors"] = [[pid, read_start_time_and_cgroups(pid).get("start")] for pid, _ in left[:100]]
         while True:
             try:
                 write_json(self.control, "exit.json", result, "exit.tmp")
@@ -706,10 +706,10 @@ def exec_command(spec: Spec, out: int, err: int, go: int, failed: int) -> None:
 
 def import_verifier_class() -> Any:
     """Import and return the Verifier class from verifier.py in this file's directory."""
-    return import_sibling("verifier").Verifier
+    return import_sibling_module("verifier").Verifier
 
 
-def import_sibling(name: str) -> Any:
+def import_sibling_module(name: str) -> Any:
     """Import and return a module from this file's directory."""
     here = os.path.dirname(os.path.abspath(__file__))
     if here not in sys.path:
@@ -747,7 +747,7 @@ def process_start_time(pid: int) -> int:
     return int(read_proc_stat_fields(pid)[19])
 
 
-def process_identity(pid: int) -> dict[str, Any]:
+def read_start_time_and_cgroups(pid: int) -> dict[str, Any]:
     """Return a process's start time and the cgroups that it is in, or {} if the process has exited."""
     try:
         with open(f"/proc/{pid}/cgroup", encoding="utf-8", errors="replace") as file:
@@ -829,7 +829,7 @@ def lock_control_dir(control: str) -> bool:
     return True
 
 
-def run_specification(path: str) -> str:
+def run_command_from_spec_file(path: str) -> str:
     """Run the spec at `path` to completion, and write "started" to stdout once the command is running.
 
     Return "" on success. Otherwise return the error message, with the error code on a second line if there is one.
@@ -862,14 +862,14 @@ def run_specification(path: str) -> str:
             pass
         os.dup2(null, 1)
         shim.supervise_until_exit(wakeup)
-    shim.sync_results_and_record_exit(why)
+    shim.fsync_results_and_record_exit(why)
     return why and f"{why}\n{shim.error_code}"
 
 
 def read_spec_path() -> str:
     """Read the spec path from stdin until EOF, or return "" if stdin is empty. Slow imports are done first, while the shim is idle."""
     import_verifier_class()
-    import_sibling("result_sync")
+    import_sibling_module("result_sync")
     ctypes.CDLL(None)
     path = b""
     while data := os.read(0, 4096):
@@ -892,7 +892,7 @@ def main() -> None:
         os._exit(0)
     os.chdir("/")
     try:
-        why = run_specification(path)
+        why = run_command_from_spec_file(path)
     except OSError as error:
         why = f"{error.filename or path}: {error.strerror}"
     except (ValueError, KeyError, TypeError) as error:

@@ -54,7 +54,7 @@ class ShuffleService:
         last = max(self._list_run_numbers(), default=0)
         if last:
             run = Run(self._home / str(last))
-            if await run.read_exit_or_attach() is None:
+            if await run.read_exit_or_start_monitoring() is None:
                 self._order = self._order or await asyncio.to_thread(run.read_shim_spec)
                 self._start_monitoring(run)
 
@@ -88,7 +88,7 @@ class ShuffleService:
         await self.stop_monitoring()
         last = max(self._list_run_numbers(), default=0)
         run = Run(self._home / str(last))
-        if last and await run.read_exit_or_attach() is None:
+        if last and await run.read_exit_or_start_monitoring() is None:
             run.terminate()
             await asyncio.wait({asyncio.ensure_future(run.wait_for_exit())}, timeout=TERMINATE_S + 1)
             run.close()
@@ -144,7 +144,7 @@ class ShuffleService:
         failed = await run.start(order)
         if failed is not None:
             raise OSError(failed.error)
-        if await run.read_exit_or_attach() is None:
+        if await run.read_exit_or_start_monitoring() is None:
             log.info("event=shuffle_service_started port=%d log=%s", self._settings.port, self._home / "stderr")
             self._start_monitoring(run)
 

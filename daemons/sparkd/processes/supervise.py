@@ -74,11 +74,11 @@ def decide_restart(kind: Literal["driver", "executor"], supervise: bool, end: st
         return FinalState("FINISHED", exit_.message)
     if supervise:
         stable = (exit_.ended_ms - exit_.started_ms) / 1000 > STABLE_RUN_S
-        return restart_with_backoff(0.0 if stable else wait_s, text)
+        return build_restart_decision(0.0 if stable else wait_s, text)
     return FinalState("FAILED", text)
 
 
-def restart_with_backoff(wait_s: float, message: str) -> Restart:
+def build_restart_decision(wait_s: float, message: str) -> Restart:
     """Return the decision to restart a process after the back-off `wait_s`."""
     after = min(max(FIRST_WAIT_S, wait_s), LONGEST_WAIT_S)
     return Restart(after, min(after * 2, LONGEST_WAIT_S), message)

@@ -44,7 +44,7 @@ def kill_surviving_processes(control: Path, logs: Path) -> list[int]:
     name, entry = _UNIT.search(unit.get("cgroups", "")), f"{VARIABLE}={attempt_marker_variable(logs)[VARIABLE]}".encode()
     for path in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError, PermissionError):
-            if process := shim.process_identity(pid := int(path.name)):
+            if process := shim.read_start_time_and_cgroups(pid := int(path.name)):
                 listed = known.get(pid) == process["start"] or (name and name[0] in process["cgroups"])
                 if listed or entry in (path / "environ").read_bytes().split(b"\0"):
                     found.add(pid)

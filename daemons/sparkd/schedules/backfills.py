@@ -34,7 +34,7 @@ class Request:
     arguments: tuple[str, ...] = ()
 
     @property
-    def can_select_several_times(self) -> bool:
+    def can_select_multiple_runs(self) -> bool:
         """Whether the request can select more than one time."""
         return self.failed or ".." in self.time
 
@@ -56,7 +56,7 @@ def select_run_times(schedule: Schedule, request: Request, now_s: int) -> list[i
     try:
         if request.failed:
             return _select_failed_times_to_rerun(schedule, request.time)
-        if request.can_select_several_times:
+        if request.can_select_multiple_runs:
             return _select_times_in_range(schedule, request.time, now_s)
         if request.time:
             return [cron.parse_occurrence(expression, zone, request.time)]
@@ -67,7 +67,7 @@ def select_run_times(schedule: Schedule, request: Request, now_s: int) -> list[i
 
 def _select_times_in_range(schedule: Schedule, text: str, now_s: int) -> list[int]:
     expression, zone = schedule.cron, schedule.time_zone
-    times = _enforce_run_count_limit(cron.occurrences_in_range(expression, zone, *cron.parse_period(expression, zone, text)))
+    times = _collect_times_within_limit(cron.occurrences_in_range(expression, zone, *cron.parse_period(expression, zone, text)))
     if not times:
         raise ScheduleError(400, f"The schedule has no occurrence in {text}. Its expression is {expression} in {zone}.")
     if future := [unix_s for unix_s in times if unix_s > now_s]:
@@ -81,7 +81,7 @@ def _select_failed_times_to_rerun(schedule: Schedule, text: str) -> list[int]:
     pending = {result.scheduled_s for result in schedule.results if not result.state}
     for backfill in schedule.backfills:
         pending.update(backfill.times_s)
-    return sorted(set(_enforce_run_count_limit(unix_s for unix_s in _failed_times_in_period(schedule, text) if unix_s not in pending)))
+    return sorted(set(_collect_times_within_limit(unix_s for unix_s in _failed_times_in_period(schedule, text) if unix_s not in pending)))
 
 
 def _failed_times_in_period(schedule: Schedule, text: str) -> Iterator[int]:
@@ -95,7 +95,7 @@ def _failed_times_in_period(schedule: Schedule, text: str) -> Iterator[int]:
         yield from cron.occurrences_in_range(expression, zone, max(start_s, first_s + 1), min(end_s, last_s - 1))
 
 
-def _enforce_run_count_limit(times: Iterator[int]) -> list[int]:
+def _collect_times_within_limit(times: Iterator[int]) -> list[int]:
     selected = list(islice(times, MAX_QUEUED_RUNS + 1))
     if len(selected) > MAX_QUEUED_RUNS:
         raise ScheduleError(400, f"The request selects more than {MAX_QUEUED_RUNS} runs, which is the limit. Pass a shorter range.")

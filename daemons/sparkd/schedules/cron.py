@@ -149,7 +149,7 @@ def validate_expression(cron: str, zone: str, now_s: int) -> None:
     if len(cron) > MAX_LENGTH or not (cron.isascii() and cron.isprintable()):
         raise _invalid_expression_error(cron, f"it must have at most {MAX_LENGTH} printable ASCII characters")
     fields = ALIASES.get(cron, cron).split()
-    if _has_quartz_weekday(fields):
+    if _has_quartz_weekday_number(fields):
         raise _invalid_expression_error(cron, _QUARTZ_WEEKDAYS)
     if len(fields) != len(_FIELD_SIZES):
         raise _invalid_expression_error(
@@ -172,7 +172,7 @@ def validate_expression(cron: str, zone: str, now_s: int) -> None:
         raise _invalid_expression_error(cron, "it matches no date in the next eight years")
 
 
-def _has_quartz_weekday(fields: list[str]) -> bool:
+def _has_quartz_weekday_number(fields: list[str]) -> bool:
     """Return whether an expression is in Quartz's syntax, with or without its seconds, and has a weekday number."""
     if "?" in fields[4:]:  # The weekday is unset.
         return False

@@ -36,12 +36,12 @@ def _missed_results_in_range(schedule: Schedule, start_s: int, end_s: int, known
     return [Result(last_s, MISSED, first_s=first_s if first_s < last_s else None)]
 
 
-def add_manual_run(schedule: Schedule, scheduled_s: int, driver_id: str, request: str) -> Schedule:
+def record_manual_run(schedule: Schedule, scheduled_s: int, driver_id: str, request: str) -> Schedule:
     """Add a run of `sparkd schedule run`, unless a repeated request has already added it. The cursor does not change."""
     if any(result.driver_id == driver_id for result in schedule.results):
         return schedule
     results = tuple(part for result in schedule.results for part in _split_missed_range(schedule, result, scheduled_s))
-    return append_results(replace(schedule, results=results), Result(scheduled_s, "", driver_id, manual=True, request=request))
+    return append_and_prune_results(replace(schedule, results=results), Result(scheduled_s, "", driver_id, manual=True, request=request))
 
 
 def _split_missed_range(schedule: Schedule, result: Result, scheduled_s: int) -> list[Result]:
@@ -56,7 +56,7 @@ def _split_missed_range(schedule: Schedule, result: Result, scheduled_s: int) ->
     ]
 
 
-def append_results(schedule: Schedule, *added: Result) -> Schedule:
+def append_and_prune_results(schedule: Schedule, *added: Result) -> Schedule:
     """Append results, and drop the oldest. Many runs for past dates must not hide a failure or the result of the last occurrence."""
     schedule = replace(schedule, results=(*schedule.results, *added))
     kept = {*schedule.results[-RECENT_RESULTS:], _last_ended_occurrence(schedule), last_occurrence_result(schedule)} - {None}

@@ -30,29 +30,29 @@ def referenced_file_sizes(schedules: Iterable[Schedule]) -> dict[str, int]:
     return files
 
 
-def validate_schedule_limits(
+def schedule_limit_error(
     schedule: Schedule, existing: Mapping[str, Schedule], store: UploadSettings, user_share_bytes: int, state_bytes: int
 ) -> str:
     """Return which limit a new or updated schedule would exceed, or "". `state_bytes` is the limit of the state store."""
-    if why := _validate_submission_size(schedule):
+    if why := _submission_size_error(schedule):
         return why
     schedules = {**existing, schedule.name: schedule}.values()
     if len(schedules) > MAX_SCHEDULES:
         return f"The cluster already has {MAX_SCHEDULES} schedules, which is the limit. Delete a schedule with `sparkd schedule delete`."
-    if why := validate_state_store_usage(schedule, existing, state_bytes):
+    if why := state_store_limit_error(schedule, existing, state_bytes):
         return why
     files = referenced_file_sizes(schedules)
     if len(files) > MAX_FILES:
         return f"All schedules together may have {MAX_FILES} uploads. Put the files in a directory, and pass it as --working-dir."
-    if why := _validate_total_file_size("all schedules", files, store.max_store_bytes):
+    if why := _total_file_size_error("all schedules", files, store.max_store_bytes):
         return why
     if not schedule.owner:
         return ""
     owned_files = referenced_file_sizes(other for other in schedules if other.owner == schedule.owner)
-    return _validate_total_file_size(f"{schedule.owner}'s schedules", owned_files, user_share_bytes)
+    return _total_file_size_error(f"{schedule.owner}'s schedules", owned_files, user_share_bytes)
 
 
-def _validate_submission_size(schedule: Schedule) -> str:
+def _submission_size_error(schedule: Schedule) -> str:
     size = len(json.dumps(schedule.submission))
     if size <= MAX_SUBMISSION_BYTES:
         return ""
@@ -75,7 +75,7 @@ def reserved_state_store_bytes(schedule: Schedule) -> int:
     return record_size_bytes(deployed) + GROWTH_RESERVE_BYTES
 
 
-def validate_state_store_usage(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
+def state_store_limit_error(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
     """Return why a changed schedule would take too much of the state store, or ""."""
     size, previous = reserved_state_store_bytes(schedule), existing.get(schedule.name)
     if previous is not None and size <= reserved_state_store_bytes(previous):
@@ -90,7 +90,7 @@ def validate_state_store_usage(schedule: Schedule, existing: Mapping[str, Schedu
     )
 
 
-def _validate_total_file_size(subject: str, files: Mapping[str, int], capacity: int) -> str:
+def _total_file_size_error(subject: str, files: Mapping[str, int], capacity: int) -> str:
     size, limit = sum(files.values()), int(capacity * PINNED_SHARE)
     if size <= limit:
         return ""

@@ -14,7 +14,15 @@ from ..core.entities import Driver
 from ..core.schedule_records import Result, Schedule, validate_schedule_name
 from ..core.states import DriverState
 from ..core.values import Json
-from ..shared.secret_keys import REDACTED, find_secrets, is_harmless_value, is_redacted_name, redact, redact_arguments, truncate_arguments
+from ..shared.secret_keys import (
+    REDACTED,
+    find_secrets,
+    is_common_non_secret_value,
+    is_redacted_name,
+    redact,
+    redact_arguments,
+    truncate_arguments,
+)
 from .history import MISSED, convert_to_time_zone
 from .status import format_time_in_schedule_zone
 
@@ -32,7 +40,7 @@ INVALID_NAME = "--notify takes the name of a URL in spark_notification_urls, suc
 _LOOKALIKES = str.maketrans("<>`", "\N{SINGLE LEFT-POINTING ANGLE QUOTATION MARK}\N{SINGLE RIGHT-POINTING ANGLE QUOTATION MARK}'")
 
 
-def validate_destination(name: str, known: Mapping[str, str]) -> str:
+def destination_name_error(name: str, known: Mapping[str, str]) -> str:
     """Return why a schedule cannot notify a name, or ""."""
     if validate_schedule_name(name):
         return INVALID_NAME
@@ -97,7 +105,9 @@ def describe_failure_cause(result: Result, cluster: Cluster, stderr_cause: str, 
     lines = [
         f"killed by {driver.killed_by}" if driver.killed_by else driver.message,
         *diagnosis.combine_failure_messages(
-            executor_failures.last_failure_for_driver(driver, applications), stderr_cause, cluster.job_heap_sizes_mb(driver, applications)
+            executor_failures.last_executor_failure_of_driver(driver, applications),
+            stderr_cause,
+            cluster.job_heap_sizes_mb(driver, applications),
         ),
         exception,
     ]
@@ -119,7 +129,7 @@ def _values_to_redact(submission: Mapping[str, Json], run_arguments: Sequence[st
     properties = submission.get("properties", {})
     executor_variables = {key: value for key, value in properties.items() if key.startswith("spark.executorEnv.")}
     for name, value in {**submission.get("environment", {}), **executor_variables}.items():
-        if is_redacted_name(name) or (len(value) >= MIN_REDACTED_LENGTH and not is_harmless_value(value)):
+        if is_redacted_name(name) or (len(value) >= MIN_REDACTED_LENGTH and not is_common_non_secret_value(value)):
             yield value
         yield from find_secrets(name, value)
     yield from find_secrets("", properties)

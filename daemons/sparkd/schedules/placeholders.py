@@ -23,11 +23,11 @@ _DIRECTIVES = {"date": frozenset("YymdjFGVuwUWaAbB"), "time": frozenset("YymdjFG
 _TYPO_SIMILARITY = 0.85
 
 
-def validate_placeholders(arguments: Iterable[str]) -> str:
+def find_placeholder_error(arguments: Iterable[str]) -> str:
     """Return why a text that is meant as a placeholder is invalid, or ""."""
     for argument in arguments:
         for candidate in _CANDIDATE.finditer(argument):
-            if _resembles_placeholder(candidate["name"]) and (why := _validate_placeholder_syntax(candidate)):
+            if _resembles_placeholder(candidate["name"]) and (why := _placeholder_syntax_error(candidate)):
                 return f"the placeholder {candidate[0][:80]} {why}"
     return ""
 
@@ -41,14 +41,14 @@ def _resembles_placeholder(name: str) -> bool:
     return bool(get_close_matches(letters, ("scheduleddate", "scheduledtime"), cutoff=_TYPO_SIMILARITY))
 
 
-def _validate_placeholder_syntax(candidate: re.Match[str]) -> str:
+def _placeholder_syntax_error(candidate: re.Match[str]) -> str:
     placeholder = _PLACEHOLDER.match(candidate[0])
     if placeholder is None:
         return "is unknown; use {scheduled_date}, {scheduled_time}, or a form such as {scheduled_date-1:%Y%m%d} for the previous day"
-    return _validate_date_format(placeholder)
+    return _date_format_error(placeholder)
 
 
-def _validate_date_format(placeholder: re.Match[str]) -> str:
+def _date_format_error(placeholder: re.Match[str]) -> str:
     if placeholder["format"] is None:
         return ""
     directives = set(_DIRECTIVE.findall(placeholder["format"]))
@@ -68,7 +68,7 @@ def submission_arguments(submission: Mapping[str, Json]) -> list[str]:
     return [str(argument) for field in ("argv", "arguments") for argument in submission.get(field, ())]
 
 
-def with_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
+def sync_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
     """Return a submission that has FORMATS_FIELD if, and only if, a placeholder in its arguments has an offset or a format."""
     arguments = " ".join(submission_arguments(submission))
     has_formats = any(match["days"] or match["format"] for match in _PLACEHOLDER.finditer(arguments))
@@ -84,7 +84,7 @@ def fill_placeholders(arguments: Iterable[str], day: date, moment: datetime) -> 
     """Return the arguments of the run for a date and a time. An offset counts calendar days, and keeps the time of day."""
 
     def format_placeholder_value(placeholder: re.Match[str]) -> str:
-        if _validate_date_format(placeholder):  # Stored by 0.7.0: the leader accepted any format, and passed it as text.
+        if _date_format_error(placeholder):  # Stored by 0.7.0: the leader accepted any format, and passed it as text.
             return placeholder[0]
         value = (day if placeholder["kind"] == "date" else moment) + timedelta(days=int(placeholder["days"] or 0))
         return value.strftime(placeholder["format"]) if placeholder["format"] else value.isoformat()

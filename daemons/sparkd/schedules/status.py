@@ -126,7 +126,7 @@ def build_schedule_status(schedule: Schedule, context: Context, wait: Wait | Non
     upcoming = _upcoming_run_times(schedule, context) if is_active else []
     due_s = rules.due_occurrence_s(schedule, context)
     problems = (*_find_problems(schedule, context, wait, copies), *_check_notifications(schedule, context))
-    runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
+    runs = tuple(_current_run_status(schedule, result, context) for result in reversed(schedule.results))
     environment = schedule.submission.get("environment", {})
     failures = history.unresolved_failures(schedule)
     current = None if schedule.paused or blocker else history.current_failure(schedule, context.now_s)
@@ -147,9 +147,9 @@ def build_schedule_status(schedule: Schedule, context: Context, wait: Wait | Non
         healthy=not problems,
         problems=problems,
         notes=() if failures == [current] else _summarize_failures(schedule, failures),
-        failures=tuple(_describe_run(schedule, result, context) for result in failures),
-        current_failure=_describe_run(schedule, current, context) if current else None,
-        backfills=tuple(_describe_backfill(schedule, backfill) for backfill in schedule.backfills),
+        failures=tuple(_current_run_status(schedule, result, context) for result in failures),
+        current_failure=_current_run_status(schedule, current, context) if current else None,
+        backfills=tuple(_build_backfill_status(schedule, backfill) for backfill in schedule.backfills),
         due_time=None if due_s is None else format_time_in_schedule_zone(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
         next_times=tuple(format_time_in_schedule_zone(schedule, unix_s) for unix_s in upcoming),
@@ -159,7 +159,7 @@ def build_schedule_status(schedule: Schedule, context: Context, wait: Wait | Non
     )
 
 
-def describe_change(previous: Schedule | None, changed: Schedule, status: Status, warning: str = "") -> Change:
+def build_change_result(previous: Schedule | None, changed: Schedule, status: Status, warning: str = "") -> Change:
     """Return the result of a deployment or a resumption. `status` describes the changed schedule."""
     if previous is None or previous.removed_owner:
         return Change(status, None, warning.strip())
@@ -189,7 +189,7 @@ def _upcoming_run_times(schedule: Schedule, context: Context) -> list[int]:
     return cron.next_occurrences(schedule.cron, schedule.time_zone, context.now_s if is_due else schedule.cursor_s, NEXT_TIMES)
 
 
-def _describe_run(schedule: Schedule, result: Result, context: Context) -> Run:
+def _current_run_status(schedule: Schedule, result: Result, context: Context) -> Run:
     return _build_run_status(schedule.time_zone, result, result.state or context.cluster.drivers[result.driver_id].state.value)
 
 
@@ -211,7 +211,7 @@ def _build_run_status(zone: str, result: Result, state: str) -> Run:
     )
 
 
-def _describe_backfill(schedule: Schedule, backfill: Backfill) -> QueuedRuns:
+def _build_backfill_status(schedule: Schedule, backfill: Backfill) -> QueuedRuns:
     return QueuedRuns(
         request=backfill.id,
         submitted_by=backfill.submitted_by,
@@ -299,7 +299,7 @@ def _check_file_copies(schedule: Schedule, copies: FileCopies) -> Iterator[Probl
 
 
 def _check_python_version(schedule: Schedule, context: Context) -> Iterator[Problem]:
-    for worker in rules.workers_with_python(context.cluster.workers.values()) if schedule.python else ():
+    for worker in rules.available_python_workers(context.cluster.workers.values()) if schedule.python else ():
         python = rules.worker_python_platform(worker, schedule.submission.get("python_version", ""))
         if python != schedule.python:
             message = f"the schedule {schedule.name} has packages for Python {schedule.python}, but {worker.host} has {python}"
@@ -318,7 +318,7 @@ def _check_late_start(schedule: Schedule, context: Context, wait: Wait | None) -
 
 def _check_placeholders(schedule: Schedule) -> Iterator[Problem]:
     # Stored by 0.7.0: the leader accepted misspelled placeholders. The message omits the text, because arguments may be secret.
-    if placeholders.validate_placeholders(placeholders.submission_arguments(schedule.submission)):
+    if placeholders.find_placeholder_error(placeholders.submission_arguments(schedule.submission)):
         message = f"the arguments of the schedule {schedule.name} have an invalid placeholder, so its runs do not get their dates"
         yield Problem("schedule_placeholder", message, "submit the schedule again; the error then names the placeholder")
 

@@ -63,7 +63,7 @@ def code_version_label(environment: Mapping[str, str], uploads: Sequence[Upload]
     return ", ".join(parts)
 
 
-def describe_settings(schedule: Schedule) -> dict[str, str]:
+def redacted_settings_by_name(schedule: Schedule) -> dict[str, str]:
     """Return the redacted text of each setting, and the arguments of the backfills. Only users who may change the schedule may see it."""
     texts = {name: setting.text for name, setting in _list_schedule_settings(schedule)}
     for backfill in schedule.backfills:

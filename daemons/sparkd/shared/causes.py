@@ -30,27 +30,27 @@ OUTAGE_CODES = (
 )
 
 
-def wrong_own_name_fault(host: str) -> str:
+def wrong_own_address_fault_id(host: str) -> str:
     """Return the fault of a host whose services cannot bind to the host's name, and cannot be queried by that name."""
     return f"own name of {host}"
 
 
-def failed_lookup_fault(host: str) -> str:
+def failed_lookup_fault_id(host: str) -> str:
     """Return the fault of a host that resolves a name wrongly or not at all."""
     return f"lookups on {host}"
 
 
-def blocked_connection_fault(host: str) -> str:
+def blocked_connection_fault_id(host: str) -> str:
     """Return the fault of a host that cannot open a connection that a failover needs."""
     return f"connections from {host}"
 
 
-def restart_loop_fault(host: str, unit: str) -> str:
+def restart_loop_fault_id(host: str, unit: str) -> str:
     """Return the fault of a service that fails at every start."""
     return f"restarts of {unit} on {host}"
 
 
-def put_causes_first(problems: Iterable[Problem]) -> list[Problem]:
+def sort_and_drop_explained_symptoms(problems: Iterable[Problem]) -> list[Problem]:
     """Return the problems in the order of the report, without duplicates and without the symptoms that a cause explains."""
     ordered = sorted(set(problems), key=_problem_sort_key)
     faults = {fault for problem in ordered for fault in problem.faults}

@@ -92,7 +92,7 @@ def add_connector_properties(
     `given` takes precedence. It may come from a configuration for other connectors, whose classes are then removed.
     `defaults` holds the host's spark-defaults.conf.
     """
-    rows = _connectors_by_name(installed)
+    rows = _look_up_connectors(installed)
     prefixes = tuple(prefix for row in rows for prefix in (*row.settings, *row.classes))
     found = {key: value for key, value in _remove_uninstalled_connectors(defaults or {}, installed).items() if key.startswith(prefixes)}
     found |= _remove_uninstalled_connectors(given, installed)
@@ -118,7 +118,7 @@ def exclude_delta_download(properties: Mapping[str, str], installed: Collection[
 def _remove_uninstalled_connectors(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
     """Return the properties without the classes that were added for connectors that are not installed."""
     found = dict(properties)
-    for row in _connectors_by_name(name for name in _split_comma_list(found.pop(MARKER, "")) if name not in installed):
+    for row in _look_up_connectors(name for name in _split_comma_list(found.pop(MARKER, "")) if name not in installed):
         for key, name in row.classes.items():
             if rest := [item for item in _split_comma_list(found.pop(key, "")) if item != name]:
                 found[key] = ",".join(rest)
@@ -130,7 +130,7 @@ def _remove_uninstalled_connectors(properties: Mapping[str, str], installed: Col
     return found
 
 
-def _connectors_by_name(names: Iterable[str]) -> list[Connector]:
+def _look_up_connectors(names: Iterable[str]) -> list[Connector]:
     return [CONNECTORS[name] for name in names if name in CONNECTORS]
 
 

@@ -73,7 +73,7 @@ def format_iso_time(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
 
 
-def is_heartbeat_url(url: str) -> bool:
+def is_valid_heartbeat_url(url: str) -> bool:
     """Return whether `sparkd check` can request a URL. Preflight applies the same rule to monitoring_heartbeat_url."""
     if not re.fullmatch(r"https?://[!-~]+", url):
         return False

@@ -27,8 +27,8 @@ CONCURRENT_QUERIES = 8
 _PYPI_HOSTS = ("pypi.org", "pypi.python.org")
 _MISSING_PACKAGE = re.compile(r"was not found in the|there are no versions of")
 
-#: Runs uv with QUERY_ARGUMENTS and `uv_query_environment` for an index and a requirement. Returns uv's stdout, or an error with NO_SOLUTION
-#: on one line.
+#: Runs uv with QUERY_ARGUMENTS and `single_index_uv_environment` for an index and a requirement. Returns uv's stdout, or an error with
+#: NO_SOLUTION on one line.
 Query = Callable[[str, str], str]
 
 
@@ -49,7 +49,7 @@ def _url_host(url: str) -> str:
         return ""
 
 
-def uv_query_environment(index: str) -> dict[str, str]:
+def single_index_uv_environment(index: str) -> dict[str, str]:
     """Return the variables with which uv uses only one index, and no constraints."""
     unset = ("UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL", "UV_FIND_LINKS", "UV_CONSTRAINT", "UV_OVERRIDE")
     return {**dict.fromkeys(unset, ""), "UV_DEFAULT_INDEX": index}
@@ -61,7 +61,7 @@ def select_indexes_to_compare(indexes: Sequence[str]) -> list[str]:
     return list(distinct.values())
 
 
-def describe_conflict(packages: Iterable[tuple[str, str]], indexes: Sequence[str], query: Query) -> str:
+def find_index_conflict(packages: Iterable[tuple[str, str]], indexes: Sequence[str], query: Query) -> str:
     """Return the error message for the first package that may replace another, or "".
 
     `packages` has pairs of a name and its selected version. `indexes` ends with the main index.
@@ -72,7 +72,7 @@ def describe_conflict(packages: Iterable[tuple[str, str]], indexes: Sequence[str
     # PyPI rejects a local version such as 2.5.1+cpu, so such a package is not public.
     candidates = [(name, version) for name, version in packages if "+" not in version]
     with ThreadPoolExecutor(CONCURRENT_QUERIES) as threads:
-        comparisons = [threads.submit(_check_package_across_indexes, name, version, compared, query) for name, version in candidates]
+        comparisons = [threads.submit(_find_package_conflict, name, version, compared, query) for name, version in candidates]
     messages = [comparison.result() for comparison in comparisons]
     return next(filter(None, messages), "")
 
@@ -97,7 +97,7 @@ def _find_release(index: str, requirement: str, query: Query) -> _Release | None
     return None  # uv's settings omit the package, so it is not installed.
 
 
-def _check_package_across_indexes(name: str, version: str, indexes: Sequence[str], query: Query) -> str:
+def _find_package_conflict(name: str, version: str, indexes: Sequence[str], query: Query) -> str:
     """Compare each index that has the selected version with the other indexes that have the name."""
     newest: dict[str, _Release] = {}
     for index in indexes:

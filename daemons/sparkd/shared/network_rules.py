@@ -12,7 +12,7 @@ from functools import cached_property
 
 from . import causes
 from .health import Findings, Problem, abbreviate_list
-from .tcp_probe import is_blocked, is_ip_address, is_loopback
+from .tcp_probe import indicates_blocked_port, is_ip_address, is_loopback
 
 NAMES_FIX = "run ansible-playbook site.yml, which repairs /etc/hosts and restarts the affected services"
 FIREWALL_FIX = "allow all TCP connections between the cluster's hosts; ansible-playbook playbooks/status.yml prints the firewall rules"
@@ -53,7 +53,7 @@ class HostFacts:
     ssh_address: str = ""
 
     @property
-    def own_lookup(self) -> Lookup | None:
+    def own_name_lookup(self) -> Lookup | None:
         """The lookup of the host's own name, or None if the result is unknown."""
         return self.lookups.get(self.name.lower())
 
@@ -85,7 +85,7 @@ class NetworkFacts:
         return {host.name.lower(): host for host in self.hosts}
 
     @cached_property
-    def address_owners(self) -> dict[str, str]:
+    def hosts_by_address(self) -> dict[str, str]:
         """The host of each known address."""
         return {address: host.host for host in self.hosts for address in host.addresses}
 
@@ -99,35 +99,35 @@ def check_network(facts: NetworkFacts, findings: Findings) -> None:
 def check_name_resolution(facts: NetworkFacts, findings: Findings) -> None:
     """Record each host that resolves a running host's name wrongly or not at all. DNS may omit a host that is down."""
     for host in facts.hosts:
-        wrong_names = _find_wrong_names(host, facts)
+        wrong_names = _find_wrong_lookups(host, facts)
         if not wrong_names:
             continue
         reasons = list(wrong_names.values())
         more = f" (and {len(reasons) - SHOWN_DETAILS} more names)" if len(reasons) > SHOWN_DETAILS else ""
         message = f"on {host.host}, {', and '.join(reasons[:SHOWN_DETAILS])}{more}"
         fix = f"{NAMES_FIX}. If the problem remains, correct the DNS, cluster_ip, or the lines in /etc/hosts outside spark-ha's block"
-        faults = {causes.failed_lookup_fault(host.host)}
+        faults = {causes.failed_lookup_fault_id(host.host)}
         if host.host in wrong_names:
-            faults.add(causes.wrong_own_name_fault(host.host))
+            faults.add(causes.wrong_own_address_fault_id(host.host))
         findings.problems.append(Problem("name_resolution", host.host, message, fix, faults=frozenset(faults)))
 
 
-def _find_wrong_names(host: HostFacts, facts: NetworkFacts) -> dict[str, str]:
+def _find_wrong_lookups(host: HostFacts, facts: NetworkFacts) -> dict[str, str]:
     """Return what is wrong with each lookup on a host, by the host to which the name belongs. The host's own name comes first."""
     # Such a cluster runs on one machine, so no other host needs to connect.
     if is_loopback(host.name):
         return {}
-    reasons = {host.host: _describe_wrong_own_name(host)}
+    reasons = {host.host: _describe_wrong_own_lookup(host)}
     for name, lookup in sorted(host.lookups.items()):
         peer = facts.hosts_by_name.get(name)
         if peer and peer is not host and name != "localhost" and not is_ip_address(name):
-            reasons[peer.host] = _describe_wrong_peer_name(peer, lookup, facts)
+            reasons[peer.host] = _describe_wrong_peer_lookup(peer, lookup, facts)
     return {name: reason for name, reason in reasons.items() if reason}
 
 
-def _describe_wrong_own_name(host: HostFacts) -> str:
+def _describe_wrong_own_lookup(host: HostFacts) -> str:
     """Return why a host's services cannot bind to the host's name at their next start, or an empty string."""
-    lookup = host.own_lookup
+    lookup = host.own_name_lookup
     if lookup is None or not host.needs_own_name:
         return ""
     if reason := _describe_unusable_lookup(host.name, lookup):
@@ -140,16 +140,16 @@ def _describe_wrong_own_name(host: HostFacts) -> str:
     return f"{host.name} resolves to {address}, but the address of {host.host} is {' or '.join(preferred[:1] or candidates) or 'unknown'}"
 
 
-def _describe_wrong_peer_name(peer: HostFacts, lookup: Lookup, facts: NetworkFacts) -> str:
+def _describe_wrong_peer_lookup(peer: HostFacts, lookup: Lookup, facts: NetworkFacts) -> str:
     """Return why another host's lookup does not lead to `peer`, or an empty string."""
     if reason := _describe_unusable_lookup(peer.name, lookup):
         return reason
     address = lookup.addresses[0]
     if address in peer.addresses or ":" in address or not peer.addresses:
         return ""
-    if address in facts.address_owners:
-        return f"{peer.name} resolves to {address}, which is an address of {facts.address_owners[address]}"
-    if lookup.connects or (peer.own_lookup and address in peer.own_lookup.addresses):
+    if address in facts.hosts_by_address:
+        return f"{peer.name} resolves to {address}, which is an address of {facts.hosts_by_address[address]}"
+    if lookup.connects or (peer.own_name_lookup and address in peer.own_name_lookup.addresses):
         return ""
     return f"{peer.name} resolves to {address}, which does not lead to {peer.host}"
 
@@ -163,7 +163,7 @@ def _describe_unusable_lookup(name: str, lookup: Lookup) -> str:
 def check_planned_addresses(facts: NetworkFacts, findings: Findings) -> None:
     """Warn about each host that still works with an address other than the inventory's."""
     for host in facts.hosts:
-        address = host.own_lookup.addresses[0] if host.own_lookup and host.own_lookup.addresses else ""
+        address = host.own_name_lookup.addresses[0] if host.own_name_lookup and host.own_name_lookup.addresses else ""
         if host.planned_address not in ("", address) and address in host.addresses and not is_loopback(address):
             findings.warnings.append(
                 f"{host.name} resolves to {address}, but the inventory selects {host.planned_address}; run ansible-playbook site.yml"
@@ -199,31 +199,31 @@ def check_blocked_ports(facts: NetworkFacts, findings: Findings) -> None:
     blocked = [
         connection
         for connection in facts.failed_connections
-        if is_blocked(connection.error, connection.is_listening) and connection.destination not in misaddressed
+        if indicates_blocked_port(connection.error, connection.is_listening) and connection.destination not in misaddressed
     ]
     needed = [connection for connection in blocked if connection.is_needed_in_failover]
     fix = facts.firewall_fix or FIREWALL_FIX
     if needed:
         destinations = {connection.destination for connection in needed}
         host = destinations.pop() if len(destinations) == 1 else ""
-        message = f"{_summarize_connections(needed)}, and a failover needs them: {_describe_host_pairs(needed)}"
-        faults = {causes.blocked_connection_fault(connection.source) for connection in needed}
+        message = f"{_summarize_blocked_connections(needed)}, and a failover needs them: {_describe_host_pairs(needed)}"
+        faults = {causes.blocked_connection_fault_id(connection.source) for connection in needed}
         if any(connection.is_zookeeper for connection in needed):
             faults.add(causes.ZOOKEEPER_BLOCKED)
         findings.problems.append(Problem("port_blocked", host, message, fix, faults=frozenset(faults)))
     elif blocked:
-        findings.warnings.append(f"{_summarize_connections(blocked)}\n{fix}")
+        findings.warnings.append(f"{_summarize_blocked_connections(blocked)}\n{fix}")
 
 
 def _find_misaddressed_hosts(facts: NetworkFacts) -> set[str]:
     """Return the hosts with a wrong name or listener. A connection to such a host may have failed because of its address."""
     misaddressed = {host.host for host in facts.hosts if _find_loopback_listeners(host)}
     for host in facts.hosts:
-        misaddressed.update(_find_wrong_names(host, facts))
+        misaddressed.update(_find_wrong_lookups(host, facts))
     return misaddressed
 
 
-def _summarize_connections(blocked: Collection[FailedConnection]) -> str:
+def _summarize_blocked_connections(blocked: Collection[FailedConnection]) -> str:
     """Return a sentence with the hosts and the ports. A single source is named, because its own rules may be the cause."""
     sources = sorted({connection.source for connection in blocked})
     destinations = sorted({connection.destination for connection in blocked})

@@ -109,7 +109,7 @@ def find_secrets(key: str, value: object) -> Iterator[str]:
         yield from _find_embedded_credentials(key)
 
 
-def is_harmless_value(text: str) -> bool:
+def is_common_non_secret_value(text: str) -> bool:
     """Return whether text is too common to be a credential: a boolean, a Java class, a reference, or a small number with a unit."""
     return bool(_HARMLESS.fullmatch(text) or re.fullmatch(r"(?i)\d{1,4}(?:\.\d{1,2})?(?:[kmgt]b?|m?s|min|[hd])?", text))
 
@@ -137,7 +137,7 @@ def build_redaction_pattern(properties: Mapping[str, str], *others: str | None) 
     return Secret(pattern) if isinstance(properties.get(REDACTION_KEY), Secret) else pattern
 
 
-def matches_redaction(pattern: str, key: str, value: str) -> bool:
+def matches_redaction_pattern(pattern: str, key: str, value: str) -> bool:
     """Return whether a trusted value of spark.redaction.regex hides a property.
 
     If Python does not support the pattern's syntax, a property is hidden if it contains any word of the pattern.

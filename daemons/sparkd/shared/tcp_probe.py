@@ -113,6 +113,6 @@ def probe_port(host: str, port: int, timeout_s: float) -> str:
     return ""
 
 
-def is_blocked(error: str, is_listening: bool) -> bool:
+def indicates_blocked_port(error: str, is_listening: bool) -> bool:
     """Return whether a result of `connect` shows a blocked port. If no service listens, a refusal shows that the packets arrive."""
     return is_listening if error == REFUSED else error not in ("", UNRESOLVED)

@@ -30,7 +30,7 @@ def strip_request_log(stderr: str) -> str:
     return _LOG_LINE.sub("", stderr)
 
 
-def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -> str:
+def find_rejected_login_error(stderr: str, ignored: Collection[tuple[str, int]] = ()) -> str:
     """Return the error message for a rejected login, or "". `ignored` has pairs of an index URL and its status for a missing package."""
     allowed = {(strip_url_secrets(url).rstrip("/"), status) for url, status in ignored}
     for url, status in _find_rejections(stderr):
@@ -43,7 +43,7 @@ def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -
     return ""
 
 
-def describe_unknown_log_format(stderr: str) -> str:
+def find_unknown_log_format_error(stderr: str) -> str:
     """Return an error message if a successful run of uv logged a request to an index, but no recognizable response. Otherwise return ""."""
     log = _extract_request_log(stderr)
     if _PAGE_REQUEST.search(log) and not _RESPONSE.search(log):

@@ -249,7 +249,7 @@ class ApacheMasters:
         Commands are accepted only from the current leader. An executor command must also contain that leader's master URL.
         """
         if isinstance(message, sm.MasterChanged):
-            await self._follow_master(peer, message.master, message.master_web_ui_url, changed=True)
+            await self._accept_master_as_leader(peer, message.master, message.master_web_ui_url, changed=True)
             return
         found = self._channels.get(peer)
         if found is None:
@@ -267,9 +267,9 @@ class ApacheMasters:
             case sm.ReconnectWorker():
                 self._send_registration(peer, link)
             case _:
-                await self._handle_command(link, channel, message, stream)
+                await self._translate_master_command(link, channel, message, stream)
 
-    async def _handle_command(self, link: Link, channel: ApacheMasterChannel, message: sm.Message, stream: bytes) -> None:
+    async def _translate_master_command(self, link: Link, channel: ApacheMasterChannel, message: sm.Message, stream: bytes) -> None:
         epoch = channel.epoch
         if epoch is None or link.connection is not channel:
             log.warning(
@@ -287,7 +287,7 @@ class ApacheMasters:
                 order = wire.LaunchExecutor(epoch, ref, message.rp_id, message.cores, message.memory, described, message.resources)
                 await self._on_message(link, order)
             case sm.LaunchDriver():
-                await self._launch_driver(link, channel, epoch, message, self._spark_version_for_launch(stream, channel))
+                await self._forward_driver_launch(link, channel, epoch, message, self._spark_version_for_launch(stream, channel))
             case sm.KillExecutor():
                 await self._on_message(
                     link, wire.End(epoch, ProcessRef("executor", message.app_id, message.exec_id), "killed by the Master")
@@ -301,7 +301,9 @@ class ApacheMasters:
             case _:
                 log.warning("event=unexpected_message master=%s message=%s", link.host_and_port, type(message).__name__)
 
-    async def _launch_driver(self, link: Link, channel: ApacheMasterChannel, epoch: Epoch, message: sm.LaunchDriver, line: str) -> None:
+    async def _forward_driver_launch(
+        self, link: Link, channel: ApacheMasterChannel, epoch: Epoch, message: sm.LaunchDriver, line: str
+    ) -> None:
         try:
             description = from_spark_driver_description(message.driver_desc, line, b"")
         except InvalidSubmission as error:
@@ -315,25 +317,25 @@ class ApacheMasters:
         A confirmation that is marked as a duplicate may come from a Master that is still recovering. That Master is accepted as the leader
         only after SETTLE_S seconds, so that its MasterChanged message can arrive first.
         """
-        if self._is_following_master(link, peer) and message.duplicate:
+        if self._is_master_accepted_as_leader(link, peer) and message.duplicate:
             return  # This Master already has the worker's process list.
         if not message.duplicate:
-            await self._follow_master(peer, message.master, message.master_web_ui_url, changed=False)
+            await self._accept_master_as_leader(peer, message.master, message.master_web_ui_url, changed=False)
         elif link not in self._duplicate_waits:
-            task = self._duplicate_waits[link] = self._tasks.spawn(self._follow_master_after_delay(link, peer, message))
+            task = self._duplicate_waits[link] = self._tasks.spawn(self._accept_master_after_delay(link, peer, message))
             task.add_done_callback(lambda _: self._duplicate_waits.pop(link, None))
 
-    async def _follow_master_after_delay(self, link: Link, peer: Peer, message: sm.RegisteredWorker) -> None:
+    async def _accept_master_after_delay(self, link: Link, peer: Peer, message: sm.RegisteredWorker) -> None:
         await asyncio.sleep(SETTLE_S)
-        if not peer.is_closing and not self._is_following_master(link, peer):
-            await self._follow_master(peer, message.master, message.master_web_ui_url, changed=False)
+        if not peer.is_closing and not self._is_master_accepted_as_leader(link, peer):
+            await self._accept_master_as_leader(peer, message.master, message.master_web_ui_url, changed=False)
 
     @staticmethod
-    def _is_following_master(link: Link, peer: Peer) -> bool:
+    def _is_master_accepted_as_leader(link: Link, peer: Peer) -> bool:
         now = link.connection
         return isinstance(now, ApacheMasterChannel) and not now.is_closing and (now.changed or (now.peer is peer and now.epoch is not None))
 
-    async def _follow_master(self, peer: Peer, master: sm.Ref, web_ui: str, *, changed: bool) -> None:
+    async def _accept_master_as_leader(self, peer: Peer, master: sm.Ref, web_ui: str, *, changed: bool) -> None:
         """Accept a Master as the leader.
 
         This is called when the Master confirms the worker's registration, or announces its election with MasterChanged (`changed`).

@@ -22,7 +22,7 @@ from .. import audit
 from ..core import events as ev
 from ..core.effects import NotifyApplication
 from ..core.entities import Application
-from ..core.ownership import Denied, authorize_new_work, run_as_user_name, scope_key_to_owner
+from ..core.ownership import Denied, authorize_new_work, prefix_key_with_owner, run_as_user_name
 from ..core.scheduling.queues import ATTEMPT_VARIABLE, DRIVER_VARIABLE, QUEUE_VARIABLE
 from ..core.states import ApplicationState, MasterStatus
 from ..core.values import OR, ApplicationDescription
@@ -35,7 +35,7 @@ from ..shared.secret_keys import redact_job_name
 from .descriptions import default_resource_profile, to_java_exit_status, to_resource_profile
 from .detect_version import SparkVersionUnknown, candidate_versions, worker_spark_versions
 from .driver_link import ENDPOINT, RETRY_MAX_S, RETRY_S, DriverLink, Pending, parse_address
-from .driver_page import version_from_web_ui, web_ui_port
+from .driver_page import fetch_spark_version_from_web_ui, queryable_web_ui_port
 from .interface import GatewayEnv, GatewayMaster
 from .pending import LEASE_S, PendingRegistrations
 from .permissions import audit_actor, may_control_application, peer_user_name
@@ -102,7 +102,7 @@ class Applications:
         line = peer.line.name if peer.line is not None else ""
         if self._env.needs_version_probe(peer):
             several = candidate_versions(peer, worker_spark_versions(self._port.in_memory_cluster()))
-            if len(several) < 2 or not web_ui_port(asked.app_ui_url, self._port.settings.web.tls):
+            if len(several) < 2 or not queryable_web_ui_port(asked.app_ui_url, self._port.settings.web.tls):
                 self._env.spawn_task(self._detect_version_and_register(peer, message, stream, since))
                 return
             # The driver's Spark version is still ambiguous, so record all candidates. The driver's web UI starts after the registration.
@@ -129,7 +129,7 @@ class Applications:
         except Denied as error:
             self._reject_registration(peer, message, str(error))
             return
-        if not self._replace_previous_application(link, peer, description):
+        if not self._try_take_over_driver_address(link, peer, description):
             self._detach_connection(peer, link)
             self._reject_registration(peer, message, "a driver on another host is already connected with the same address")
             return
@@ -179,7 +179,7 @@ class Applications:
         if peer is None:
             return  # Detection restarts when the driver reconnects.
         url, tls = known.description.web_ui, self._port.settings.web.tls
-        line = await version_from_web_ui(peer.host, web_ui_port(url, tls), lines, tls, url.startswith("https://"))
+        line = await fetch_spark_version_from_web_ui(peer.host, queryable_web_ui_port(url, tls), lines, tls, url.startswith("https://"))
         try:
             line = line or await self._env.probe_spark_version(peer, lines, lines)
         except SparkVersionUnknown as error:
@@ -188,7 +188,7 @@ class Applications:
             return
         self._port.post_event(ev.ApplicationLine(known.id, line))
 
-    def _replace_previous_application(self, link: DriverLink, peer: Peer, description: ApplicationDescription) -> bool:
+    def _try_take_over_driver_address(self, link: DriverLink, peer: Peer, description: ApplicationDescription) -> bool:
         """If a new driver registers at the address of an existing application, mark that application as finished.
 
         Two drivers cannot listen on one port, so a new driver at this address means that the old driver has exited. A registration is only
@@ -250,13 +250,13 @@ class Applications:
         ):
             return
         here, cluster, app_id = (
-            self._application_at_address(scope_key_to_owner(peer_user_name(peer), str(address))),
+            self._application_at_address(prefix_key_with_owner(peer_user_name(peer), str(address))),
             self._port.in_memory_cluster(),
             message.app_id,
         )
         if not app_id:
             if link is not None:
-                self._pending.process_registration_from_host(link, peer.host)
+                self._pending.resume_registration_from_host(link, peer.host)
             return
         if cluster is None or (app_id in cluster.applications and (here is None or here.id != app_id)):
             return  # Ignore the message if this master has no state, or the id does not belong to a driver at this address.
@@ -284,7 +284,7 @@ class Applications:
         """
         targets = tuple((profile.id, total) for profile, total in message.resource_profile_to_total_execs)
 
-        def build_request_event(token: int) -> ev.Event:
+        def build_executor_request_event(token: int) -> ev.Event:
             cluster = self._port.in_memory_cluster()
             known = cluster.applications.get(message.app_id) if cluster is not None else None
             default = known.description.profile if known is not None else None
@@ -292,7 +292,7 @@ class Applications:
             profiles = tuple(to_resource_profile(asked, default, limited) for asked, _ in message.resource_profile_to_total_execs)
             return ev.RequestExecutors(token, message.app_id, targets, profiles)
 
-        return await self._submit_to_scheduler(peer, build_request_event, message.app_id)
+        return await self._submit_to_scheduler(peer, build_executor_request_event, message.app_id)
 
     async def kill_executors(self, peer: Peer, message: sm.KillExecutors) -> bool:
         """Kill the executors that a driver no longer needs. Non-numeric ids are ignored, as in Spark's Master.formatExecutorIds."""
@@ -406,7 +406,7 @@ class Applications:
                     link.send(sm.MasterChanged(master, self._port.address().web_ui), False)
                     self._unacknowledged.append(link)
                     if self._acknowledgement_task is None:
-                        self._acknowledgement_task = self._env.spawn_task(self._redial_unresponsive_drivers())
+                        self._acknowledgement_task = self._env.spawn_task(self._reconnect_unresponsive_drivers())
             case "executor_added":
                 added = sm.ExecutorAdded(effect.executor_id, effect.worker_id, effect.host, effect.cores, effect.memory_mb)
                 self._send_to_driver(link, added)
@@ -427,7 +427,7 @@ class Applications:
             link.send_buffered_messages(peer)
         link.send(message, keep)
 
-    async def _redial_unresponsive_drivers(self) -> None:
+    async def _reconnect_unresponsive_drivers(self) -> None:
         """Open a new connection to each driver that has not acknowledged MasterChanged in time.
 
         The existing connection may be dead, or may come from another process that claims the driver's address.
@@ -448,7 +448,7 @@ class Applications:
         for link in list(self._links.values()):
             if link.newest_open_connection() is None and link.dialling is None:
                 self._drop_driver_link(link)
-        self._pending.process_held_registrations()
+        self._pending.resume_held_registrations()
 
     def handle_leadership_lost(self) -> None:
         """Close the connections of every DriverLink, so that the drivers wait for MasterChanged from the next leader."""

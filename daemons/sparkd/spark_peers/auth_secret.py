@@ -68,7 +68,7 @@ def replace_strings_in_java_stream(stream: bytes, erase: Callable[[str], str]) -
     pending, seen = [root], {id(root)}
     erased: dict[str, str] = {}  # A stream can refer to one long string many times, so each distinct string is processed once.
 
-    def visit_graph_node(node: Node) -> Node:
+    def replace_string_or_queue_node(node: Node) -> Node:
         if type(node) is str:
             if node not in erased:
                 erased[node] = erase(node)
@@ -82,10 +82,10 @@ def replace_strings_in_java_stream(stream: bytes, erase: Callable[[str], str]) -
         node = pending.pop()
         if isinstance(node, JavaObject):
             for part in node.data:
-                part.values = {name: visit_graph_node(value) for name, value in part.values.items()}
-                part.annotations = [visit_graph_node(value) for value in part.annotations]
+                part.values = {name: replace_string_or_queue_node(value) for name, value in part.values.items()}
+                part.annotations = [replace_string_or_queue_node(value) for value in part.annotations]
         elif isinstance(node, JavaArray) and isinstance(node.values, list):
-            node.values = [visit_graph_node(value) for value in node.values]
+            node.values = [replace_string_or_queue_node(value) for value in node.values]
     return writer.serialize(root)
 
 

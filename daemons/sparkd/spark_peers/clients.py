@@ -23,7 +23,7 @@ from ..core.ownership import may_kill_or_pause_work, may_read_work
 from ..core.requests import RequestIndex
 from ..core.states import DriverState, MasterStatus
 from ..core.submitter import describe_submitter, user_name_from_environment
-from ..errors import NotAlive, NotDurable, retry_advice
+from ..errors import NotAlive, NotDurable, interrupted_request_advice
 from ..http.interfaces import build_and_wait_for_commit
 from ..rpc.spark import messages as sm
 from ..rpc.spark.env import Peer
@@ -190,10 +190,12 @@ class Clients:
                 self._master_endpoint_ref(),
                 message.driver_id,
                 False,
-                f"{error}. Can only kill drivers in ALIVE state.{retry_advice(error)}",
+                f"{error}. Can only kill drivers in ALIVE state.{interrupted_request_advice(error)}",
             )
         except NotDurable as error:
-            return sm.KillDriverResponse(self._master_endpoint_ref(), message.driver_id, False, f"{error}{retry_advice(error)}")
+            return sm.KillDriverResponse(
+                self._master_endpoint_ref(), message.driver_id, False, f"{error}{interrupted_request_advice(error)}"
+            )
         return sm.KillDriverResponse(self._master_endpoint_ref(), message.driver_id, answer.ok, answer.message)
 
     async def kill_all_drivers(self) -> sm.KillAllDriversResponse:
@@ -202,10 +204,10 @@ class Clients:
             answer = await self._port.kill_all()
         except NotAlive as error:
             return sm.KillAllDriversResponse(
-                self._master_endpoint_ref(), False, f"{error}. Can only kill drivers in ALIVE state.{retry_advice(error)}"
+                self._master_endpoint_ref(), False, f"{error}. Can only kill drivers in ALIVE state.{interrupted_request_advice(error)}"
             )
         except NotDurable as error:
-            return sm.KillAllDriversResponse(self._master_endpoint_ref(), False, f"{error}{retry_advice(error)}")
+            return sm.KillAllDriversResponse(self._master_endpoint_ref(), False, f"{error}{interrupted_request_advice(error)}")
         return sm.KillAllDriversResponse(self._master_endpoint_ref(), answer.ok, answer.message)
 
     async def clear_completed_jobs(self) -> bool:

@@ -7,7 +7,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..core.ownership import scope_key_to_owner
+from ..core.ownership import prefix_key_with_owner
 from ..rpc.spark import messages as sm
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ class DriverLink:
     @property
     def user_scoped_address(self) -> str:
         """The driver's address, scoped to its user."""
-        return scope_key_to_owner(self.user, str(self.address))
+        return prefix_key_with_owner(self.user, str(self.address))
 
     def newest_open_connection(self) -> Peer | None:
         """Return the newest open connection, or None."""
@@ -65,7 +65,7 @@ class DriverLink:
             self.reconnect_timer.cancel()
             self.reconnect_timer = None
 
-    def open_connections_per_host(self) -> list[Peer]:
+    def newest_connection_per_host(self) -> list[Peer]:
         """Return the newest open connection from each remote host.
 
         Normally there is only the driver's host. Other hosts appear if another client falsely claims this driver's address.
@@ -78,7 +78,7 @@ class DriverLink:
         The real driver may not have connected yet. If `keep` is true, the message is also buffered, so that `send_buffered_messages` can
         deliver it later.
         """
-        open_peers = self.open_connections_per_host()
+        open_peers = self.newest_connection_per_host()
         for peer in open_peers:
             peer.send(ENDPOINT, message)
         if keep:

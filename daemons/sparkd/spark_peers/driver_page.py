@@ -28,7 +28,7 @@ ANSWER_LIMIT = 4096  # Maximum bytes read from a response.
 _VERSION = re.compile(r"([0-9]{1,4}\.[0-9]{1,4})(?:\..*)?")
 
 
-def web_ui_port(web_ui: str, tls: TlsFiles | None = None) -> int:
+def queryable_web_ui_port(web_ui: str, tls: TlsFiles | None = None) -> int:
     """Return the port in a driver's web UI URL, or 0 if the master cannot query that URL. An https:// URL requires `tls`."""
     try:
         parts = urlsplit(web_ui)
@@ -38,7 +38,9 @@ def web_ui_port(web_ui: str, tls: TlsFiles | None = None) -> int:
         return 0
 
 
-async def version_from_web_ui(host: str, port: int, lines: Collection[str], tls: TlsFiles | None = None, https: bool = False) -> str:
+async def fetch_spark_version_from_web_ui(
+    host: str, port: int, lines: Collection[str], tls: TlsFiles | None = None, https: bool = False
+) -> str:
     """Return the Spark minor version that a driver's web UI reports, or "" if it is unavailable or not in `lines`.
 
     `host` must be the source address of the driver's TCP connection. Do not pass the host name from the driver's registration. Any
@@ -60,8 +62,8 @@ async def version_from_web_ui(host: str, port: int, lines: Collection[str], tls:
             try:
                 async with session.get(url, allow_redirects=False, ssl=context or True) as answer:
                     location = answer.headers.get("Location", "")
-                    if not https and location.startswith("https://") and web_ui_port(location, tls):
-                        https, port = True, web_ui_port(location, tls)
+                    if not https and location.startswith("https://") and queryable_web_ui_port(location, tls):
+                        https, port = True, queryable_web_ui_port(location, tls)
                         continue
                     text = await answer.content.read(ANSWER_LIMIT)
                     if answer.status == HTTPStatus.OK and (found := _parse_minor_version(text)):

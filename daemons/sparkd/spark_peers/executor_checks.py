@@ -46,10 +46,10 @@ class ExecutorChecks:
         """Query the drivers if this master is ALIVE."""
         cluster = self._master.cluster()
         if cluster is not None:
-            executors = cluster.executors_to_check(now())
-            await asyncio.gather(*(self._query_driver(app_id, executor_ids) for app_id, executor_ids in executors.items()))
+            executors = cluster.executors_needing_liveness_check(now())
+            await asyncio.gather(*(self._check_executors_with_driver(app_id, executor_ids) for app_id, executor_ids in executors.items()))
 
-    async def _query_driver(self, app_id: str, executor_ids: Sequence[int]) -> None:
+    async def _check_executors_with_driver(self, app_id: str, executor_ids: Sequence[int]) -> None:
         driver = self._driver_connection(app_id)
         if driver is None:
             return

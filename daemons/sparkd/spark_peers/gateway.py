@@ -59,7 +59,7 @@ class Gateway:
         """Serve a connection that uses Spark's protocol. This is a RawHandler for rpc/control.py."""
         await self._spark.serve_connection(reader, writer, first)
 
-    async def start_on_port(self, port: int) -> None:
+    async def set_port_and_start_tasks(self, port: int) -> None:
         """Record the master's port, load the serialVersionUIDs of the installed Spark releases, and start the executor checks.
 
         Releases for which sparkd has no bundled data are read before any request is served.
@@ -84,7 +84,7 @@ class Gateway:
         cluster = self._port.in_memory_cluster()
         return {known.description.owner for known in cluster.applications.values()} if cluster is not None else set()
 
-    def _authorize_message(self, peer: Peer, message: sm.Message) -> str:
+    def _reject_if_unauthorized(self, peer: Peer, message: sm.Message) -> str:
         """Return why a peer may not send a message of this type, or "". This also updates the role of the peer's user."""
         if self._port.owners is None:
             return ""
@@ -115,7 +115,7 @@ class Gateway:
     async def handle_message(self, peer: Peer, endpoint: str, message: sm.Message, stream: bytes) -> None:  # noqa: ARG002 Only one endpoint.
         """Dispatch a one-way message."""
         # An Apache Worker's registration is always rejected with separate users, and its handler sends the reason.
-        if self._authorize_message(peer, message) and not isinstance(message, sm.RegisterWorker):
+        if self._reject_if_unauthorized(peer, message) and not isinstance(message, sm.RegisterWorker):
             return
         match message:
             case sm.RegisterApplication():
@@ -141,9 +141,9 @@ class Gateway:
         stream: bytes,
     ) -> sm.Message | bool | None:
         """Dispatch a request and return the response, or None to send no response."""
-        if why := self._authorize_message(peer, message):
+        if why := self._reject_if_unauthorized(peer, message):
             return sm.Failure(why)
-        with audit.attribute_actions(permissions.audit_actor(peer)):
+        with audit.audit_actor_context(permissions.audit_actor(peer)):
             return await self._dispatch_request(peer, message, stream)
 
     async def _dispatch_request(self, peer: Peer, message: sm.Message, stream: bytes) -> sm.Message | bool | None:

@@ -58,21 +58,21 @@ class PendingRegistrations:
         # If the cluster state is in memory, this master is not a standby but a leader that is temporarily paused (its lease has expired).
         # Start a task that processes the held registrations when the leader resumes.
         if self._port.in_memory_cluster() is not None and self._lease_task is None:
-            self._lease_task = self._env.spawn_task(self._process_after_lease_renewal())
+            self._lease_task = self._env.spawn_task(self._resume_after_lease_renewal())
 
-    async def _process_after_lease_renewal(self) -> None:
+    async def _resume_after_lease_renewal(self) -> None:
         try:
             while self._port.in_memory_cluster() is not None:
                 await asyncio.sleep(LEASE_S)
                 if self._port.status() is MasterStatus.ALIVE:
                     self._lease_task = None
-                    self.process_held_registrations()
+                    self.resume_held_registrations()
                     return
         finally:
             if self._lease_task is asyncio.current_task():
                 self._lease_task = None
 
-    def process_held_registrations(self) -> None:
+    def resume_held_registrations(self) -> None:
         """Process the waiting registrations, now that this master is the leader."""
         for link in list(self._links.values()):
             if link.pending is None:
@@ -84,7 +84,7 @@ class PendingRegistrations:
             self._start_registration(link.pending)
             link.pending = None
 
-    def process_registration_from_host(self, link: DriverLink, host: str) -> None:
+    def resume_registration_from_host(self, link: DriverLink, host: str) -> None:
         """Process a link's held registration if it came from `host`, where a driver has reported that it has no application id."""
         if link.pending is not None and link.pending.peer.host == host:
             self._start_registration(link.pending)

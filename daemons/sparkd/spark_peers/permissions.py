@@ -52,7 +52,7 @@ def audit_actor(peer: Peer, claimed: str = "") -> audit.Actor:
 def may_control_application(peer: Peer, cluster: Cluster | None, app_id: str) -> bool:
     """Return whether a peer may send a driver's messages for an application. An unknown application has nothing to protect."""
     known = cluster.find_application(app_id) if cluster is not None else None
-    if peer.user is None or known is None or ownership.may_change_work(peer.user, ownership.run_as_user_name(known.description.owner)):
+    if peer.user is None or known is None or ownership.is_owner_or_admin(peer.user, ownership.run_as_user_name(known.description.owner)):
         return True
     audit.record("control", app_id, "rejected", "the application belongs to another user", audit_actor(peer))
     return False

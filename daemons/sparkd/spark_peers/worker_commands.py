@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 
 from ..core import effects as fx
 from ..core import events as ev
-from ..core.scheduling.queues import application_properties
+from ..core.scheduling.queues import driver_id_and_queue_properties
 from ..core.values import ApplicationDescription, ProcessRef, ProcessReport, WorkerInfo
 from ..errors import NotAlive, NotDurable
 from ..rpc.spark import codec
@@ -129,12 +129,15 @@ class WorkerCommands:
     def launch_driver(self, session: Session, effect: fx.LaunchDriver) -> None:
         """Store the driver's state as RUNNING, and then send the launch command to the worker."""
         session.starting.add(effect.ref)
-        self._env.spawn_task(self._store_and_launch_driver(session, effect))
+        self._env.spawn_task(self._store_state_and_launch_driver(session, effect))
 
-    async def _store_and_launch_driver(self, session: Session, effect: fx.LaunchDriver) -> None:
+    async def _store_state_and_launch_driver(self, session: Session, effect: fx.LaunchDriver) -> None:
         ref = effect.ref
         try:
-            properties = {**effect.description.properties, **application_properties(ref.owner, effect.description.queue, ref.number)}
+            properties = {
+                **effect.description.properties,
+                **driver_id_and_queue_properties(ref.owner, effect.description.queue, ref.number),
+            }
             desc = to_spark_driver_description(replace(effect.description, properties=properties))
         except ValueError as error:
             session.starting.discard(ref)
@@ -146,13 +149,13 @@ class WorkerCommands:
             await self._port.barrier()
         except (NotAlive, NotDurable) as error:
             log.warning("event=launch_given_up driver=%s why=%s", ref, json.dumps(str(error)))
-            self.requeue_driver(session, ref, f"the driver's launch could not be stored: {error}")
+            self.requeue_unlaunched_driver(session, ref, f"the driver's launch could not be stored: {error}")
             return
         if ref in session.starting:
             session.starting.discard(ref)
             session.peer.send(ENDPOINT, sm.LaunchDriver(encode_driver_attempt_id(ref), desc, effect.resources))
 
-    def requeue_driver(self, session: Session, ref: ProcessRef, why: str) -> None:
+    def requeue_unlaunched_driver(self, session: Session, ref: ProcessRef, why: str) -> None:
         """Return a driver to the queue if its launch command has not been sent."""
         if ref in session.starting:
             session.starting.discard(ref)

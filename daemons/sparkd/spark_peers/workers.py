@@ -109,11 +109,11 @@ class ApacheWorkers:
                     self._request_process_list(session)
                     return
                 states = {(item.app_id, item.exec_id): item for item in message.executors}
-                self._handle_process_list(peer, message.id, states, dict.fromkeys(message.driver_ids, NO_RESOURCES), {})
+                self._reconcile_process_list(peer, message.id, states, dict.fromkeys(message.driver_ids, NO_RESOURCES), {})
             case sm.WorkerSchedulerStateResponse():
                 states = {(item.desc.app_id, item.desc.exec_id): item.desc for item in message.exec_responses}
                 held = {(item.desc.app_id, item.desc.exec_id): item.resources for item in message.exec_responses}
-                self._handle_process_list(
+                self._reconcile_process_list(
                     peer, message.id, states, {item.driver_id: item.resources for item in message.driver_responses}, held
                 )
             case sm.Heartbeat():
@@ -204,7 +204,7 @@ class ApacheWorkers:
             return
         before = self._sessions.get(message.id)
         if before is not None and before.peer is not peer and not before.peer.is_closing:
-            self._handle_duplicate_id(before, peer)
+            self._verify_owner_of_duplicate_id(before, peer)
             return
         if before is not None and before.peer is not peer:
             self._drop_session(before)  # Commands sent on the old connection may have been lost.
@@ -292,7 +292,7 @@ class ApacheWorkers:
             web_ui = self._port.address().web_ui
             session.peer.send(ENDPOINT, sm.RegisteredWorker(self._env.endpoint_ref("Master"), web_ui, session.master_address))
 
-    def _handle_duplicate_id(self, session: Session, peer: Peer) -> None:
+    def _verify_owner_of_duplicate_id(self, session: Session, peer: Peer) -> None:
         """Handle a registration that arrives on a new connection but uses the id of a worker that is already connected.
 
         The sender may be an impostor, so it gets no response. The master instead requests the process list from the worker's registered
@@ -350,7 +350,7 @@ class ApacheWorkers:
             log.debug("event=no_worker address=%s:%d why=%s", host, port, error)
         return None
 
-    def _handle_process_list(
+    def _reconcile_process_list(
         self, peer: Peer, worker_id: str, executors: Executors, drivers: Mapping[str, Addresses], held: Mapping[tuple[str, int], Addresses]
     ) -> None:
         """Handle the process list that a worker sends after registration or MasterChanged.
@@ -424,7 +424,7 @@ class ApacheWorkers:
 
     def _drop_session(self, session: Session) -> None:
         for ref in list(session.starting):
-            self._commands.requeue_driver(session, ref, "the worker was lost before the launch command was sent")
+            self._commands.requeue_unlaunched_driver(session, ref, "the worker was lost before the launch command was sent")
         session.closed = True
         self._of.pop(session.peer, None)
         if self._sessions.get(session.info.id) is session:

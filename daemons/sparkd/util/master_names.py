@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 
-def select_masters(urls: Iterable[str], name: str) -> set[str]:
+def match_master_urls(urls: Iterable[str], name: str) -> set[str]:
     """Return the spark:// URLs that match HOST, HOST:PORT or a URL."""
     wanted = "spark://" + name.lower().removeprefix("spark://")
     return {url for url in urls if wanted in (url.lower(), url.lower().rpartition(":")[0])}

@@ -11,7 +11,7 @@ import urllib.request
 from urllib.parse import unquote_to_bytes, urlsplit
 
 
-def build_request(url: str) -> urllib.request.Request:
+def build_request_with_basic_auth(url: str) -> urllib.request.Request:
     """Return a request that sends the URL's login, if there is one, as basic authentication."""
     parts = urlsplit(url)
     login, _, address = parts.netloc.rpartition("@")
@@ -22,14 +22,14 @@ def build_request(url: str) -> urllib.request.Request:
     return request
 
 
-def describe_error(error: object, timeout_s: float) -> str:
+def describe_error_without_url(error: object, timeout_s: float) -> str:
     """Return the kind of an error. The exception's own text can contain the URL."""
     match error:
         case urllib.error.HTTPError():
             error.close()
             return f"HTTP {error.code}"
         case urllib.error.URLError():
-            return describe_error(error.reason, timeout_s)
+            return describe_error_without_url(error.reason, timeout_s)
         case TimeoutError():
             return f"no response within {timeout_s:g} s"
         case ssl.SSLError():

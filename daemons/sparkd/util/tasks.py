@@ -34,10 +34,10 @@ class Tasks:
         """Start a task that runs until it completes or `cancel` is called."""
         task = asyncio.get_running_loop().create_task(work)
         self._tasks.add(task)
-        task.add_done_callback(self._discard_and_log_error)
+        task.add_done_callback(self._untrack_task_and_log_error)
         return task
 
-    def _discard_and_log_error(self, task: asyncio.Task[None]) -> None:
+    def _untrack_task_and_log_error(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
         error = None if task.cancelled() else task.exception()
         if error is not None:

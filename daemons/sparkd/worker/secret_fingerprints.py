@@ -30,7 +30,7 @@ class SecretFingerprints:
             self._cluster_secrets = cluster_secrets
             self._versions = []
         try:
-            versions = self._file_versions()
+            versions = self._file_change_signatures()
             if versions != self._versions:
                 self.current = self._read_common_fingerprints()
                 self._versions = versions
@@ -39,7 +39,7 @@ class SecretFingerprints:
             self._versions = []
         return self.current != previous
 
-    def _file_versions(self) -> list[tuple[int, int, int]]:
+    def _file_change_signatures(self) -> list[tuple[int, int, int]]:
         statuses = [(directory / name).stat() for directory in self._directories for name in (PORTABLE_FILE, _DEFAULTS_FILE)]
         return [(status.st_ino, status.st_mtime_ns, status.st_size) for status in statuses]
 

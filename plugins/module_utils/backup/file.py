@@ -56,7 +56,7 @@ def _backup_checksum(backup: Backup) -> str:
     return hashlib.sha256(json.dumps([backup.cluster, backup.records, sorted(backup.secrets.items())]).encode()).hexdigest()
 
 
-def verify_backup(text: str) -> tuple[Backup, records_file.Backup]:
+def parse_and_verify_backup(text: str) -> tuple[Backup, records_file.Backup]:
     """Parse a backup, and validate its checksums and every record as a restore does. Raises BackupError."""
     backup = decode(text)
     try:

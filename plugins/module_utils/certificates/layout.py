@@ -45,7 +45,7 @@ class File:
     readers: tuple[str, ...] = ()  # more groups with the permissions of `group`
 
 
-def host_certificate_files(variables: Mapping[str, Any]) -> list[File]:
+def all_possible_certificate_files(variables: Mapping[str, Any]) -> list[File]:
     """Return every certificate file that can exist on a host, and whether this host needs it."""
     access = variables["cluster_access_dir"]
     is_master, is_server = variables["cluster_is_master"], variables["cluster_is_zookeeper"]
@@ -83,7 +83,7 @@ def stored_ca_path(variables: Mapping[str, Any], kind: str) -> str:
 
 def unused_paths(variables: Mapping[str, Any]) -> list[str]:
     """Return the paths that a host does not need. A master keeps the CA keys, so that the cluster can be secured again with them."""
-    every = host_certificate_files(variables)
+    every = all_possible_certificate_files(variables)
     paths = [] if variables["cluster_is_master"] else [variables["cluster_ca_dir"]]
     if not any(file.needed for file in every):
         return [*paths, variables["cluster_tls_dir"], variables["cluster_access_dir"]]

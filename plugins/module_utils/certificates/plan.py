@@ -129,7 +129,7 @@ def plan_certificate_files(
                 certificates = list(authority.certificates)
                 content = pem.certificates_to_pem(certificates).encode()
                 store = pem.build_java_trust_store(certificates, request.store_password) if file.store else None
-        elif identity := _issue_or_select_replacement(file.purpose, certificates if current.has_key else [], authority, request):
+        elif identity := _replacement_certificate_if_needed(file.purpose, certificates if current.has_key else [], authority, request):
             certificates, content = list(identity.chain), identity.pem_text.encode()
             store = identity.to_java_key_store(request.store_password) if file.store else None
         for index, member in enumerate(authority.build_chain_to_root(certificates[0], certificates[1:]) if file.purpose else ()):
@@ -169,13 +169,13 @@ def _check_key_type_and_size(certificate: x509.Certificate, kind: str, loaded_by
     return f"{subject} has a key of type {name}, which browsers and some Java versions reject. {fix}"
 
 
-def _issue_or_select_replacement(
+def _replacement_certificate_if_needed(
     purpose: Purpose, chain: Sequence[x509.Certificate], authority: Authority, request: Request
 ) -> Identity | None:
     """Return the key and chain that replace the installed chain, or None if the installed chain stays."""
     candidates = (purpose.name, *(() if authority.key else purpose.substitutes))
     if name := next((name for name in candidates if name in request.provided), ""):
-        identity = provided.validate_certificate(request.provided[name], name, purpose, authority, request.names[0], request.now)
+        identity = provided.validate_and_complete_chain(request.provided[name], name, purpose, authority, request.names[0], request.now)
         return None if identity.chain == tuple(chain) else identity
     if authority.key is None:
         raise CertificateError(

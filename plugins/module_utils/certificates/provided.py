@@ -46,7 +46,7 @@ def parse_provided_certificates(provided: Mapping[str, object]) -> dict[str, Ide
     return identities
 
 
-def validate_certificate(
+def validate_and_complete_chain(
     identity: Identity, name: str, purpose: layout.Purpose, authority: Authority, address: Name, now: datetime
 ) -> Identity:
     """Return the identity with the chain that its service must send. Raises CertificateError if it does not fit the purpose."""

@@ -26,7 +26,7 @@ def find_listed_user(name: str, users: str) -> User | None:
     return listed.users.get(stored)
 
 
-def resolve_user_access(name: str, role: str, users: str) -> Access:
+def select_user_role_and_secrets(name: str, role: str, users: str) -> Access:
     """Return a name's access to a cluster with separate users, given the masters' users file. Raises ValueError.
 
     A listed user gets the listed role, unless `role` is viewer. Any other name can only be a viewer.

@@ -55,7 +55,7 @@ def build_spark_properties(
         **spark_config.shuffle_fetch_timeouts(variables, explicit),
         **spark_config.warehouse_properties(variables),
         **catalog_settings.table_sharing_properties(variables),
-        **python_packages.udf_properties(packages),
+        **python_packages.udf_arrow_properties(packages),
     }
     if environment:
         found[f"spark.executorEnv.{python_packages.VARIABLE}"] = environment
@@ -64,7 +64,7 @@ def build_spark_properties(
     found |= adaptive_defaults.adapt_defaults(inherited or {}, flatten_properties(variables["client_spark_defaults"]))
     if secret:
         # Without a key store, a driver's web UI would be open to everyone.
-        ui = spark_security.ui_properties(variables, f"{BUNDLE}/driver.p12", f"{BUNDLE}/ca.p12")
+        ui = spark_security.ui_tls_properties(variables, f"{BUNDLE}/driver.p12", f"{BUNDLE}/ca.p12")
         found |= spark_security.job_properties(variables, secret, ui if has_key_store else {"spark.ui.enabled": False}, separate_users)
         if separate_users:
             found |= {
@@ -75,7 +75,7 @@ def build_spark_properties(
     return result
 
 
-def add_bundle_connectors(variables: Mapping[str, Any], own: Mapping[str, str], installed: list[str]) -> dict[str, str]:
+def add_bundle_connector_properties(variables: Mapping[str, Any], own: Mapping[str, str], installed: list[str]) -> dict[str, str]:
     """Return a bundle's properties with the connectors' classes and settings, but without the cluster's secrets."""
     cluster = flatten_properties(connectors.s3_properties(variables, with_keys=False)) | recommended.effective_spark_defaults(variables)
     return dict(add_connector_properties(own, installed, {key: value for key, value in cluster.items() if not is_secret(key, value)}))
@@ -90,7 +90,7 @@ def select_copied_cluster_defaults(variables: Mapping[str, Any], bundle: Mapping
 def describe_omitted_defaults(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> str:
     """Return a message that names the entries of spark_defaults that a bundle lacks, or an empty string."""
     defaults = recommended.effective_spark_defaults(variables)
-    if not adaptive_defaults.keeps_cached_blocks(bundle):  # The bundle omits this timeout on purpose.
+    if not adaptive_defaults.migrates_cached_blocks(bundle):  # The bundle omits this timeout on purpose.
         defaults.pop(adaptive_defaults.CACHED_TIMEOUT, None)
     names = ", ".join(key for key in defaults if key not in bundle and not key.startswith(DAEMON_PREFIXES))
     if not names:

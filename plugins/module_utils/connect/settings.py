@@ -77,7 +77,7 @@ def server_properties(variables: Variables) -> dict[str, str]:
         found[QUEUE] = variables["spark_connect_queue"]
     result: dict[str, str] = flatten_properties(found) | flatten_properties(variables["spark_connect_properties"])
     result |= sizes.raise_cores_to_task_cpus({**computed, **result})
-    changes = adaptive_defaults.compute_adjustments(job_defaults.computed_properties(variables) | result, result)
+    changes = adaptive_defaults.compute_adapted_properties(job_defaults.computed_properties(variables) | result, result)
     result |= {key: value for key, value in changes.items() if value is not None}
     if native_engine.is_enabled_for_job(result):
         result |= _native_engine_properties(

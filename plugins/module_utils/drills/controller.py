@@ -64,7 +64,7 @@ def cleanup_records_and_errors(variables: Mapping[str, Any], drill_dir: str) -> 
     """Return the cleanup records for steps.jsonl, and one terminal line for each failed rollback."""
     results = task_results_by_host(variables, "__drill_healed", "__drill_lab_healed")
     for host in results.keys() & set(variables.get("ansible_play_hosts_all", ())):
-        if why := _master_move_back_error(
+        if why := _describe_failed_master_restore(
             variables["hostvars"][host].get("__drill_moved_back"), str(variables.get("inventory_dir", "inventory"))
         ):
             results[host] = {**results[host], "not_healed": [*(results[host].get("not_healed") or ()), why]}
@@ -74,7 +74,7 @@ def cleanup_records_and_errors(variables: Mapping[str, Any], drill_dir: str) -> 
     ]
 
 
-def _master_move_back_error(answer: Any, inventory: str) -> str:
+def _describe_failed_master_restore(answer: Any, inventory: str) -> str:
     """Return recovery instructions if the drill moved the master to another host and could not move it back, or an empty string."""
     if not isinstance(answer, Mapping) or answer.get("skipped"):
         return ""
@@ -101,7 +101,7 @@ def build_report_metadata(
         daemons=str(given["daemons"]),
         deployment=deployment if given.get("lab") else str(given["cluster"]),
         versions=versions,
-        inventory_sha256=inventory_hash(variables.get("groups", {})),
+        inventory_sha256=inventory_groups_hash(variables.get("groups", {})),
         time=datetime.now(UTC).isoformat(timespec="seconds"),
         zero=zero,
     )
@@ -116,7 +116,7 @@ def sparkd_version(source: Path = SPARKD_SOURCE) -> str:
     return found[1] if found else ""
 
 
-def truncated_files(variables: Mapping[str, Any], name: str) -> list[str]:
+def partially_fetched_files(variables: Mapping[str, Any], name: str) -> list[str]:
     """Return the files that the task registered as `name` fetched only partially, each as "FILE of HOST"."""
     results = {host: variables["hostvars"][host].get(name) for host in variables.get("ansible_play_hosts_all", ())}
     return [
@@ -124,7 +124,7 @@ def truncated_files(variables: Mapping[str, Any], name: str) -> list[str]:
     ]
 
 
-def inventory_hash(groups: Mapping[str, Sequence[str]]) -> str:
+def inventory_groups_hash(groups: Mapping[str, Sequence[str]]) -> str:
     """Return a hash of the inventory's group membership, which identifies the deployment in reports."""
     kept = {name: list(groups.get(name, ())) for name in KNOWN_GROUPS}
     # Stored by 0.6.0 or earlier: reports with a hash of only four groups. Omit the other groups if empty, so that the hash stays equal.
@@ -191,7 +191,7 @@ def parse_clock_readings(results: Mapping[str, Any]) -> Clock:
     return Clock(**{name: float(value) for name, value in results.items()})
 
 
-def write_steps(
+def write_step_records(
     path: Path, seat: str, clock: Mapping[str, Any], begun: float, steps: Sequence[Mapping[str, Any]], healed: Sequence[Mapping[str, Any]]
 ) -> None:
     """Write the records of the drill's steps and cleanup, with times converted to the clock of the host that polls the cluster.

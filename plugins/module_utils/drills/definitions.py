@@ -58,7 +58,7 @@ def _session_timeout_threshold(more: float) -> Timeout:
     return Timeout(more, sessions=1)
 
 
-def _limit_with_zookeeper_election(more: float) -> Timeout:
+def _zookeeper_election_threshold(more: float) -> Timeout:
     """Return a time limit for a fault that takes down both the Spark leader and the ZooKeeper leader.
 
     The ZooKeeper followers first wait for their sync timeout, and then elect a new ZooKeeper leader in about 1 s. That leader restarts all
@@ -227,7 +227,7 @@ _CHANGES = {"states_wrong": _STATES, "submissions_lost": _QUEUED}
 _TWO = {"two_leaders": _OVERLAP, "first_word_standby": _OVERLAP, **_CHANGES}
 
 
-def _allow_leader_changes(most: int) -> Difference:
+def _expectations_allowing_failovers(most: int) -> Difference:
     """Return the expectations for a drill in which the Apache leader may change up to `most` times.
 
     An Apache leader exits if it loses its ZooKeeper server, so the drill checks the failover instead of requiring an unchanged leader.
@@ -309,7 +309,7 @@ _ALL: tuple[Drill, ...] = (
         hits=("leader",),
         lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.separate_leaders,
+        arrange=steps_before.leaders_on_separate_hosts_steps,
         stage=MAP,
         bounds_with_worker=_leader_host_loss_thresholds(boots=True),
     ),
@@ -323,13 +323,13 @@ _ALL: tuple[Drill, ...] = (
         bounds={
             # The same thresholds as in the drill leader_power_cut, plus the time that ZooKeeper needs to elect its own new leader.
             SPARKD: _failover_thresholds(
-                *map(_limit_with_zookeeper_election, (2, 4, 3)), standby_back=_BOOT_S[SPARKD], job_stall=15, shell_answer=15
+                *map(_zookeeper_election_threshold, (2, 4, 3)), standby_back=_BOOT_S[SPARKD], job_stall=15, shell_answer=15
             ),
             APACHE: {
                 **_failover_thresholds(
-                    *map(_limit_with_zookeeper_election, (6, 36, 10)), standby_back=_BOOT_S[APACHE], job_stall=20, shell_answer=25
+                    *map(_zookeeper_election_threshold, (6, 36, 10)), standby_back=_BOOT_S[APACHE], job_stall=20, shell_answer=25
                 ),
-                "max_median_failover_s": _limit_with_zookeeper_election(3),
+                "max_median_failover_s": _zookeeper_election_threshold(3),
             },
         },
         allowed=_CHANGES,
@@ -338,7 +338,7 @@ _ALL: tuple[Drill, ...] = (
         hits=("leader",),
         lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.colocate_leaders,
+        arrange=steps_before.leaders_on_same_host_steps,
         stage=MAP,
         bounds_with_worker=_leader_host_loss_thresholds(boots=True),
     ),
@@ -356,7 +356,7 @@ _ALL: tuple[Drill, ...] = (
         hits=("leader",),
         lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.move_leader_off_workers,
+        arrange=steps_before.leader_off_workers_steps,
         soak=True,
         stage=MAP,
         bounds_with_worker=_leader_host_loss_thresholds(boots=False),
@@ -375,7 +375,7 @@ _ALL: tuple[Drill, ...] = (
         hits=("leader",),
         lost=steps_workers.leader_host_if_worker,
         held=True,
-        arrange=steps_before.separate_leaders,
+        arrange=steps_before.leaders_on_separate_hosts_steps,
         soak=True,
         stage=MAP,
         bounds_with_worker=_leader_host_loss_thresholds(boots=False),
@@ -489,7 +489,7 @@ _ALL: tuple[Drill, ...] = (
         changes=(0, 0),
         needs=_ENSEMBLE,
         held=True,
-        apache=_allow_leader_changes(1),
+        apache=_expectations_allowing_failovers(1),
         quick=True,
         soak=True,
     ),
@@ -506,7 +506,7 @@ _ALL: tuple[Drill, ...] = (
         changes=(0, 0),
         needs=_ENSEMBLE,
         held=True,
-        apache=_allow_leader_changes(2),
+        apache=_expectations_allowing_failovers(2),
         soak=True,
     ),
     Drill(
@@ -564,7 +564,7 @@ _ALL: tuple[Drill, ...] = (
         changes=(0, 0),
         needs=_ENSEMBLE,
         held=True,
-        apache=_allow_leader_changes(2),
+        apache=_expectations_allowing_failovers(2),
         soak=True,
     ),
     Drill(
@@ -634,8 +634,8 @@ _ALL: tuple[Drill, ...] = (
         lost=steps_workers.target_worker_hosts,
         held=True,
         # The host may also run the ZooKeeper server that an Apache leader is connected to. That leader then exits.
-        apache=_allow_leader_changes(2),
-        arrange=steps_workers.move_leaders_off_target_host,
+        apache=_expectations_allowing_failovers(2),
+        arrange=steps_workers.leaders_off_target_host_steps,
         stage=MAP,
     ),
     Drill(
@@ -658,7 +658,7 @@ _ALL: tuple[Drill, ...] = (
         hits=("worker",),
         lost=steps_workers.target_worker_hosts,
         held=True,
-        arrange=steps_workers.move_leaders_off_target_host,
+        arrange=steps_workers.leaders_off_target_host_steps,
         stage=FETCH,
     ),
     Drill(
@@ -683,8 +683,8 @@ _ALL: tuple[Drill, ...] = (
         hits=("worker",),
         lost=steps_workers.target_worker_hosts,
         held=True,
-        apache=_allow_leader_changes(2),
-        arrange=steps_workers.move_leaders_off_target_host,
+        apache=_expectations_allowing_failovers(2),
+        arrange=steps_workers.leaders_off_target_host_steps,
         stage=MAP,
     ),
     Drill(

@@ -45,7 +45,7 @@ class Difference:
     also: tuple[str, ...] = ()  # Additional checks for this implementation.
 
 
-def no_lost_hosts(_scene: Scene) -> tuple[str, ...]:
+def no_hosts_lose_executors(_scene: Scene) -> tuple[str, ...]:
     """Return no hosts. This is the default for faults that kill no executors."""
     return ()
 
@@ -80,7 +80,7 @@ class Drill:
     #: Whose host the fault makes unreachable: the leader's ("leader") or the target worker's ("worker"). The drill then polls the cluster
     #: from a different host.
     hits: tuple[str, ...] = ()
-    lost: Callable[[Scene], tuple[str, ...]] = no_lost_hosts
+    lost: Callable[[Scene], tuple[str, ...]] = no_hosts_lose_executors
     #: Whether the cluster has no leader until the fault is rolled back. If so, recovery times are measured from the rollback.
     outage: bool = False
     #: Whether the fault stays in effect until the drill explicitly rolls it back. If so, recovery time is measured from the rollback.

@@ -45,7 +45,7 @@ class Timeout:
         """Return the threshold for two consecutive waits."""
         return Timeout(*(first + second for first, second in zip(astuple(self), astuple(other), strict=True)))
 
-    def _formula_terms(self) -> tuple[tuple[int, str, str], ...]:
+    def _timeout_multiples(self) -> tuple[tuple[int, str, str], ...]:
         """Return the count, setting name and display name of each timeout."""
         return (
             (self.sync_timeouts, "zookeeper_sync_s", "sync timeout"),
@@ -60,11 +60,13 @@ class Timeout:
     def to_seconds(self, settings: Mapping[str, Any]) -> float:
         """Return the threshold in seconds, using the timeouts that are configured in the cluster's `settings`."""
         known = {**DEFAULT_SETTINGS, **settings}
-        return round(self.seconds + sum(count * _effective_timeout_s(known, name) for count, name, _ in self._formula_terms() if count), 3)
+        return round(
+            self.seconds + sum(count * _effective_timeout_s(known, name) for count, name, _ in self._timeout_multiples() if count), 3
+        )
 
     def __str__(self) -> str:
         """Return the threshold as a formula, such as "session + 2"."""
-        counted = (*((count, word) for count, _, word in self._formula_terms()), (self.seconds, ""))
+        counted = (*((count, word) for count, _, word in self._timeout_multiples()), (self.seconds, ""))
         return " + ".join(f"{count:g}" if not word else word if count == 1 else f"{count} * {word}" for count, word in counted if count)
 
 

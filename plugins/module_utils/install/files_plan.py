@@ -29,7 +29,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_file
     open_directory,
     open_without_following_links,
     remove_path,
-    require_trusted_link,
+    require_root_owned_symlink,
 )
 
 _ACL = "system.posix_acl_access"
@@ -132,7 +132,7 @@ def grant_group_access(descriptor: int, mode: int, gids: Collection[int], check:
     return True
 
 
-def _apply_owner_and_mode(descriptor: int, wanted: Wanted, check: bool) -> bool:
+def _ensure_owner_and_mode(descriptor: int, wanted: Wanted, check: bool) -> bool:
     """Correct the owner and the mode of an open file or directory, and return whether either differed."""
     uid, gid = _resolve_uid_and_gid(wanted, check)
     now = os.fstat(descriptor)
@@ -154,7 +154,7 @@ def _reject_untrusted_symlinks(wanted: Wanted) -> None:
     components = [*reversed(wanted.path.parents), *([wanted.path] if wanted.state == "directory" else [])]
     try:
         for component in filter(Path.is_symlink, components):
-            require_trusted_link(component, str(component.readlink()), component.lstat().st_uid)
+            require_root_owned_symlink(component, str(component.readlink()), component.lstat().st_uid)
     except UntrustedError as error:
         raise PlanError(f"{wanted.path}: {error}") from error
 
@@ -185,7 +185,7 @@ def _ensure_file(wanted: Wanted, check: bool) -> tuple[bool, str]:
                 with open(old, encoding="utf-8", errors="replace", closefd=False) as stream:
                     before = stream.read(len(content) + LIMIT)
                 if before == content:
-                    return _apply_owner_and_mode(old, wanted, check), before
+                    return _ensure_owner_and_mode(old, wanted, check), before
         if not check:
             _write_file_atomically(wanted, parent)
     return True, before
@@ -201,7 +201,7 @@ def _write_file_atomically(wanted: Wanted, parent: int) -> None:
                 stream.write(wanted.content or "")
             if wanted.validate:
                 _run_validation_command(wanted.validate, path.with_name(candidate), path, wanted.secret)
-            _apply_owner_and_mode(new, wanted, check=False)
+            _ensure_owner_and_mode(new, wanted, check=False)
             os.fsync(new)
             os.replace(candidate, path.name, src_dir_fd=parent, dst_dir_fd=parent)
         finally:
@@ -215,12 +215,12 @@ def _ensure_directory(wanted: Wanted, check: bool) -> tuple[bool, str]:
         if wanted.keep or is_system_directory(path):
             return False, "directory\n"
         with open_directory(path) as directory:
-            return _apply_owner_and_mode(directory, wanted, check), "directory\n"
+            return _ensure_owner_and_mode(directory, wanted, check), "directory\n"
     if path.exists():
         raise PlanError(f"{path} exists but is not a directory. Move or remove it.")
     if not check:
         with open_directory(path, create=True) as directory:
-            _apply_owner_and_mode(directory, wanted, check)
+            _ensure_owner_and_mode(directory, wanted, check)
     return True, "absent\n"
 
 
@@ -253,7 +253,7 @@ def _ensure_absent(wanted: Wanted, check: bool) -> tuple[bool, str]:
 _STATES = {"file": _ensure_file, "directory": _ensure_directory, "link": _ensure_symlink, "absent": _ensure_absent}
 
 
-def _apply_path_state(wanted: Wanted, check: bool) -> tuple[bool, str]:
+def _ensure_path_state(wanted: Wanted, check: bool) -> tuple[bool, str]:
     """Apply one path's state. An OSError gets the full path, because a call with dir_fd reports only one component."""
     try:
         changed, before = _STATES[wanted.state](wanted, check)
@@ -267,7 +267,7 @@ def _apply_path_state(wanted: Wanted, check: bool) -> tuple[bool, str]:
         raise
 
 
-def _is_unmanaged_file(wanted: Wanted, ownership: Record) -> bool:
+def _would_replace_unmanaged_file(wanted: Wanted, ownership: Record) -> bool:
     """Return whether an entry would replace or remove a configuration file that this project did not write."""
     path = wanted.path
     if (
@@ -317,8 +317,8 @@ def apply_plan(plan: Sequence[Wanted], check: bool, ownership: Record | None = N
             # This branch is reached only in check mode, in which earlier steps did not create the parent directory or move the old file
             # away. The path cannot be compared with its desired state, so assume that it would be created.
             changed, before = wanted.state != "absent", ""
-        elif not _is_unmanaged_file(wanted, ownership):
-            changed, before = _apply_path_state(wanted, check)
+        elif not _would_replace_unmanaged_file(wanted, ownership):
+            changed, before = _ensure_path_state(wanted, check)
             _record_ownership(wanted, ownership)
         elif wanted.state == "absent":
             continue

@@ -23,7 +23,7 @@ class State:
     has_jobs: bool
 
 
-def state_query(group: str) -> str:
+def state_probe_command(group: str) -> str:
     """Return the command whose output `parse_state` reads."""
     return (
         f"getent group {shlex.quote(group)}; systemctl show --property=ActiveState,UnitFileState {SOCKET_UNIT}; "
@@ -32,7 +32,7 @@ def state_query(group: str) -> str:
 
 
 def parse_state(output: str) -> State:
-    """Return the state that the output of `state_query` describes."""
+    """Return the state that the output of `state_probe_command` describes."""
     lines = [line.strip() for line in output.splitlines()]
     members = next((line.split(":")[3].split(",") for line in lines if line.count(":") == 3 and " " not in line), None)
     has_jobs = any(line.startswith("spark-launcher@") for line in lines)

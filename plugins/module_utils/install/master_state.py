@@ -44,13 +44,13 @@ def needs_state_move(source: Layout, target: Layout, to_secure: bool, unit: str)
         return (source.state_dir / PLACE_FILE).exists()
     # Submitted code can create files in spark_user's directory at any time. They count only if the master last ran as that user.
     return (
-        (f"User={source.user}" in unit.splitlines() if unit else _has_state_kept_by_destroy(source, target))
+        (f"User={source.user}" in unit.splitlines() if unit else _has_state_of_uninstalled_master(source, target))
         and not (target.state_dir / PLACE_FILE).exists()
         and any((source.state_dir / name).exists() for name in (*DIRECTORIES, PLACE_FILE))
     )
 
 
-def _has_state_kept_by_destroy(source: Layout, target: Layout) -> bool:
+def _has_state_of_uninstalled_master(source: Layout, target: Layout) -> bool:
     """Return whether `source` has the state of a master whose unit was removed. Only site.yml creates a place file that root owns."""
     place = source.state_dir / PLACE_FILE
     # A mounted directory may hold the current state of other masters, which old state must not replace.
@@ -58,7 +58,7 @@ def _has_state_kept_by_destroy(source: Layout, target: Layout) -> bool:
     return not shared and place.is_file() and not place.is_symlink() and place.lstat().st_uid == 0
 
 
-def map_state_directories(source: Layout, target: Layout, recovery_directory: str) -> dict[Path, Path]:
+def new_paths_of_state_directories(source: Layout, target: Layout, recovery_directory: str) -> dict[Path, Path]:
     """Return the new path of each state directory. A recovery directory that the inventory still names stays in place."""
     return {source.state_dir / name: target.state_dir / name for name in DIRECTORIES if source.state_dir / name != Path(recovery_directory)}
 
@@ -79,7 +79,7 @@ def rewrite_store_location(text: str, target: Layout, moved: Mapping[Path, Path]
 
 def move_state(source: Layout, target: Layout, recovery_directory: str) -> None:
     """Copy the state, and then remove the original. An interrupted call can be repeated. Raises TransferError, OSError."""
-    moved = {old: new for old, new in map_state_directories(source, target, recovery_directory).items() if old.exists()}
+    moved = {old: new for old, new in new_paths_of_state_directories(source, target, recovery_directory).items() if old.exists()}
     for old in moved:
         if old.is_symlink() or old.is_mount():
             raise TransferError(
@@ -91,7 +91,7 @@ def move_state(source: Layout, target: Layout, recovery_directory: str) -> None:
         contents = {new: list(_list_tree_entries(old)) for old, new in moved.items()}
         place = untrusted_files.read_bytes(old_place).decode(errors="replace") if old_place.exists() else ""
     try:
-        place = place and rewrite_store_location(place, target, map_state_directories(source, target, recovery_directory))
+        place = place and rewrite_store_location(place, target, new_paths_of_state_directories(source, target, recovery_directory))
     except (ValueError, KeyError, TypeError, AttributeError):
         raise TransferError(f"{old_place} is damaged. Remove the file and run the playbook again.") from None
     with _switch_effective_user(target):
@@ -143,7 +143,7 @@ def _walk_directory(directory: Path) -> Iterator[tuple[str, list[str], list[str]
         yield from os.fwalk(dir_fd=descriptor)
 
 
-def remove_secure_layout(secure: Layout, opened: Layout, check: bool) -> bool:
+def remove_secure_master_directories(secure: Layout, opened: Layout, check: bool) -> bool:
     """Remove the secure master's directories after a switch to an open cluster, and return whether they existed."""
     exists = any((secure.secrets_dir / name).exists() for name in ("cluster.secret", "rest.keys"))
     if not exists or check:

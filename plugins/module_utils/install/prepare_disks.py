@@ -16,7 +16,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import directories_on_missing_disks, read_disk_record
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import directories_on_missing_disks, read_worker_disks_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_system_directory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import open_directory, open_without_following_links
 
@@ -25,7 +25,7 @@ MOUNT_TIMEOUT_S = 20
 HOST_MOUNTS = Path("/proc/1/mountinfo")
 
 
-def start_mounts(points: Collection[str]) -> None:
+def start_mount_units(points: Collection[str]) -> None:
     """Start mount units, except those of absent devices, for which systemd would wait 90 s at each restart of the service."""
 
     def run_systemctl(*arguments: str) -> str:
@@ -37,7 +37,7 @@ def start_mounts(points: Collection[str]) -> None:
             run_systemctl("start", *present)
 
 
-def restore_directory(entry: Mapping[str, Any]) -> None:
+def create_or_reset_directory(entry: Mapping[str, Any]) -> None:
     """Create a missing directory, and reset the permissions of a scratch directory. Raises OSError, KeyError."""
     path = Path(entry["path"])
     if path.is_dir() and (not entry["scratch"] or is_system_directory(path)):
@@ -76,7 +76,7 @@ def prepare_directories(entries: Collection[Mapping[str, Any]], missing: Mapping
                 warnings.append(f"{entry['path']} is not available, because {point} is not mounted. Mount it, and restart the service.")
                 write_protect_mount_point(Path(entry["path"]), Path(point))
             else:
-                restore_directory(entry)
+                create_or_reset_directory(entry)
         except (OSError, KeyError) as error:
             warnings.append(f"Cannot prepare {entry['path']}: {error}")
     return warnings
@@ -84,6 +84,6 @@ def prepare_directories(entries: Collection[Mapping[str, Any]], missing: Mapping
 
 if __name__ == "__main__":
     os.umask(0o022)
-    start_mounts(set(directories_on_missing_disks(mountinfo=HOST_MOUNTS).values()))
-    for warning in prepare_directories(read_disk_record()["directories"], directories_on_missing_disks(mountinfo=HOST_MOUNTS)):
+    start_mount_units(set(directories_on_missing_disks(mountinfo=HOST_MOUNTS).values()))
+    for warning in prepare_directories(read_worker_disks_file()["directories"], directories_on_missing_disks(mountinfo=HOST_MOUNTS)):
         sys.stderr.write(f"Warning: {warning}\n")

@@ -151,7 +151,7 @@ def jar_symlink_path(path: str) -> str:
     return f"{version_dir}/jars/{name}"
 
 
-def is_native_engine(path: str) -> bool:
+def is_native_engine_jar(path: str) -> bool:
     """Return whether an installed jar is the native engine."""
     return path.endswith(f"/{native_engine.JAR}")
 
@@ -172,7 +172,7 @@ def strip_jar_version(path: str) -> str:
     return directory + slash + re.sub(r"^[\w.-]+@|(-\d+(\.[^_]*)?)?\.jar$", "", name)
 
 
-def select_jars_to_keep(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:
+def select_unlisted_jars_to_keep(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:
     """Return the installed jars that stay without an entry, because applications of a former spark_version may need them.
 
     `pruned` are the directories of the Spark versions that keep no such jars. The jar for writes is never kept, because it would hide
@@ -195,12 +195,12 @@ def plan_jar_changes(digests: Mapping[str, str], state: HostState, pruned: Colle
                 f"spark_extra_jars: {link} already exists with different content. If the file was copied there by hand, delete it. "
                 "If it is part of Spark, remove the entry."
             )
-    stale = sorted(state.jars.keys() - {*wanted, *select_jars_to_keep(digests, state, pruned)})
+    stale = sorted(state.jars.keys() - {*wanted, *select_unlisted_jars_to_keep(digests, state, pruned)})
     entries = [
         {"path": item, "state": "absent"} for path in stale for item in (jar_symlink_path(path), path) if item not in state.other_jars
     ]
-    entries += [{"path": native_library_path(path), "state": "absent"} for path in stale if is_native_engine(path)]
-    linked = [path for path in wanted if not is_native_engine(path)]
+    entries += [{"path": native_library_path(path), "state": "absent"} for path in stale if is_native_engine_jar(path)]
+    linked = [path for path in wanted if not is_native_engine_jar(path)]
     entries += [{"path": jar_symlink_path(path), "state": "link", "target": f"../{JAR_DIR}/{path.rsplit('/', 1)[-1]}"} for path in linked]
     return [path for path in wanted if state.jars.get(path) != digests[path]], entries
 
@@ -254,7 +254,7 @@ def _reject_unknown_keys(where: str, entry: Mapping[str, Any], known: Sequence[s
         raise ValueError(f"{where} has the unknown key {unknown[0]}. The valid keys are {', '.join(known)}.")
 
 
-def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str], install_root: str = "/opt/spark") -> str:
+def state_probe_command(conf_dir: str, directories: Iterable[str], paths: Iterable[str], install_root: str = "/opt/spark") -> str:
     """Return a read-only shell command whose output `parse_state` reads. `paths` are the wanted jars."""
     conf = shlex.quote(conf_dir)
     files = [
@@ -273,7 +273,7 @@ def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str],
 
 
 def parse_state(output: str) -> HostState:
-    """Parse the output of `state_query`."""
+    """Parse the output of `state_probe_command`."""
     lines = [line.partition(" ") for line in output.splitlines()]
 
     def values_of_kind(kind: str) -> list[str]:

@@ -30,7 +30,7 @@ class State:
     has_recent_backup: bool
 
 
-def state_query(unit_directory: str, backup_directory: str) -> str:
+def state_probe_command(unit_directory: str, backup_directory: str) -> str:
     """Return the shell command whose output `parse_state` reads."""
     return (
         f"for unit in {shlex.join([MASTER.main_unit, *TIMER_UNITS])}; do "
@@ -41,7 +41,7 @@ def state_query(unit_directory: str, backup_directory: str) -> str:
 
 
 def parse_state(output: str) -> State:
-    """Return the state that the output of `state_query` describes."""
+    """Return the state that the output of `state_probe_command` describes."""
     lines = [line.split() for line in output.splitlines()]
 
     def units_with_status(word: str) -> set[str]:
@@ -64,7 +64,7 @@ def obsolete_units(state: State, wanted: Collection[Timer]) -> list[str]:
     return units
 
 
-def start_commands(state: State, wanted: Collection[Timer]) -> list[Command]:
+def enable_and_start_commands(state: State, wanted: Collection[Timer]) -> list[Command]:
     """Return the commands that enable the timers, and that start them if the master is running."""
     commands = [["enable", timer.unit] for timer in wanted if timer.unit not in state.enabled]
     if MASTER.main_unit not in state.active:

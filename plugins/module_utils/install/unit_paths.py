@@ -231,7 +231,7 @@ def _spark_service_paths(variables: Variables, service: str) -> Iterator[Use]:
         yield from _paths_from_variables(variables, "spark_work_dir", write=True, managed=True)
         yield from _paths_from_environment(variables, "SPARK_WORKER_DIR", write=True)
     if service == "worker" or is_application:
-        yield from _application_paths(variables)
+        yield from _paths_written_by_jobs(variables)
     if service in service_definitions.SERVICES:
         yield from _paths_from_variables(variables, *service_definitions.SERVICES[service].data, write=True, managed=True, lasting=True)
     if service == "history":
@@ -239,7 +239,7 @@ def _spark_service_paths(variables: Variables, service: str) -> Iterator[Use]:
         yield from _paths_from_properties(variables, "spark_history_properties")
 
 
-def _application_paths(variables: Variables) -> Iterator[Use]:
+def _paths_written_by_jobs(variables: Variables) -> Iterator[Use]:
     """Yield the paths that drivers and executors write to."""
     # These paths are optional, because a worker must keep working during an outage of a file system that only some applications use.
     yield from _paths_from_variables(variables, "spark_user_home", write=True, managed=True, optional=True)
@@ -297,7 +297,7 @@ def _paths_from_environment(variables: Variables, *names: str, write: bool = Fal
                 yield Use(f"{source}, {name}", normalize_path(path.strip()), write=write)
 
 
-def _split_java_options(options: Any) -> list[str]:
+def _split_java_options_or_empty(options: Any) -> list[str]:
     try:
         return split_java_options(options)
     except ValueError:
@@ -305,7 +305,7 @@ def _split_java_options(options: Any) -> list[str]:
 
 
 def _paths_from_java_options(variable: str, options: Any, *, jvm: bool) -> Iterator[Use]:
-    for word in _split_java_options(options):
+    for word in _split_java_options_or_empty(options):
         name, _, value = word.removeprefix("-D").partition("=")
         if word.startswith("-D") and (_WRITTEN.fullmatch(name) or _READ.fullmatch(name)):
             yield Use(variable, _to_local_path(value), write=bool(_WRITTEN.fullmatch(name)))

@@ -65,7 +65,7 @@ def unpack_and_hash(source: Path, into: Path, strip: int) -> str:
     return digest.hexdigest()
 
 
-def installed_checksum(dest: Path) -> str:
+def unpacked_archive_checksum(dest: Path) -> str:
     """Return the checksum of the archive that was unpacked into a directory, or an empty string."""
     try:
         return (dest / MARKER).read_text(encoding="utf-8", errors="replace").strip()
@@ -88,7 +88,7 @@ def mark_incomplete(dest: Path) -> None:
 def install_archive(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
     """Unpack the first valid candidate into `dest` and return the module result. Raises UnpackError, OSError."""
     dest, wanted = Path(params["dest"]), params["sha256"].strip().lower()
-    if installed_checksum(dest) == wanted:
+    if unpacked_archive_checksum(dest) == wanted:
         # Repair the mode if an earlier run created the directory under a strict umask, which made it accessible only to root.
         closed = stat.S_IMODE(dest.stat().st_mode) & MODE != MODE
         if closed and not check_mode:

@@ -75,7 +75,7 @@ class LockClient:
             return max(blockers, key=lambda blocked: rules.time_until_expiry_s(blocked.state))
 
         self.holder = replace(self.holder, since=max((state.now for state in states.values()), default=0))
-        for host in rules.acquisition_order(states):
+        for host in rules.hosts_in_locking_order(states):
             if blocked := self._lock_host(host, states[host], [blocked.holder.token for blocked in blockers]):
                 self.release()
                 return blocked

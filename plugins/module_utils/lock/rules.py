@@ -97,7 +97,7 @@ def find_blocking_holder(state: HostState, relate: Relate, overridden: Collectio
     return None if relate(state.record.holder) is Relation.ENDED else state.record.holder
 
 
-def acquisition_order(states: Mapping[str, HostState]) -> list[str]:
+def hosts_in_locking_order(states: Mapping[str, HostState]) -> list[str]:
     """Return the hosts in the order in which every run locks them.
 
     Two concurrent runs lock the hosts in the same order. The run that loses the first host stops there, so exactly one run succeeds.

@@ -38,7 +38,7 @@ SPARK_FILES = (
 ZOOKEEPER_FILES = ("zoo.cfg", "log4j.properties", "log4j2.properties", "logback.xml")
 
 
-def spark_units(get: Get, groups: Collection[str]) -> list[str]:
+def spark_units_for_groups(get: Get, groups: Collection[str]) -> list[str]:
     """Return the Spark units that a host in these groups runs."""
     launcher = LAUNCHER_UNITS if WORKER.group in groups and uses_job_launcher(get) else ()
     timers = [unit for timer in host_timers(groups, get) for unit in timer.timer_and_service_units]

@@ -36,7 +36,7 @@ class Evidence:
         """The combined text of the files that this project certainly wrote. A directory named in this text was used by the project."""
         raise NotImplementedError
 
-    def has_kept_data(self) -> bool:
+    def has_earlier_deployment_data(self) -> bool:
         """Return whether the account and its directories match what an interrupted deployment or destroy.yml leaves behind."""
         raise NotImplementedError
 
@@ -77,7 +77,7 @@ class Evidence:
         """Return whether a directory contains this project's data. That includes data that an administrator moved there."""
         if re.search(rf"{re.escape(path)}/?(?![\w./-])", self.managed_files_text):
             return True
-        if self.account is None or not (deployed or self.managed_files_text or self.has_kept_data()):
+        if self.account is None or not (deployed or self.managed_files_text or self.has_earlier_deployment_data()):
             return False
         inside = [entry for entry in self.host.list_directory(path) if not entry.endswith("/lost+found")]
         owned = [self.host.owner_and_mode(entry)[0] == self.account.pw_uid for entry in inside]
@@ -106,7 +106,7 @@ class SparkEvidence(Evidence):
         has_password = re.search(rf"(?m)^{re.escape(self.component['user'])}:\*:", self.host.read_file_text("/etc/shadow"))
         return self._has_spark_account_comment() and bool(has_password)
 
-    def has_kept_data(self) -> bool:
+    def has_earlier_deployment_data(self) -> bool:
         """Return whether the account, sparkd's secrets or the private directories show an earlier deployment."""
         if self.is_project_account() or self.host.path_exists(f"{self.component['secrets']}/cluster.secret"):
             return True
@@ -160,10 +160,10 @@ class ZooKeeperEvidence(Evidence):
             self.account is not None
             and not self.account.pw_gecos
             and self._has_expected_home_and_shell()
-            and bool(self.managed_files_text or self.has_kept_data())
+            and bool(self.managed_files_text or self.has_earlier_deployment_data())
         )
 
-    def has_kept_data(self) -> bool:
+    def has_earlier_deployment_data(self) -> bool:
         """Return whether data of an earlier deployment remains: zoo.cfg is gone, but the account, data directory and myid still match."""
         directory = self.component["user_home"]
         if self.account is None or not self._has_expected_home_and_shell() or self.host.path_exists(f"{self.component['conf']}/zoo.cfg"):

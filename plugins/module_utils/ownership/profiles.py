@@ -24,7 +24,7 @@ class Review:
     text: str
 
 
-def rewrite_conflicting_settings(text: str, home: str, conflicts: Callable[[str, str], bool]) -> Review:
+def disable_conflicting_settings(text: str, home: str, conflicts: Callable[[str, str], bool]) -> Review:
     """Evaluate each assignment, and each entry of PATH, with ``conflicts(name, value)``.
 
     A conflicting variable is renamed instead of deleted, so that the surrounding shell syntax stays valid.

@@ -76,7 +76,7 @@ class Survey:
         # Drop all units from the record. The loop below adds back those that the host still runs, which frees the other unit names.
         self.claimed.owned -= {f"{UNIT_DIRECTORY}/{unit}" for unit in UNITS}
         for name, claim in self.claims:
-            self._inspect_claim(name, claim)
+            self._inspect_claimed_path(name, claim)
         for name in self.evidence:
             self._inspect_account(name)
         self._inspect_login_profiles()
@@ -119,9 +119,9 @@ class Survey:
 
     def _was_deployed_before(self, name: str) -> bool:
         """Return whether this project has deployed a component on the host before."""
-        return self._deployed[name] or bool(self.evidence[name].managed_files_text) or self.evidence[name].has_kept_data()
+        return self._deployed[name] or bool(self.evidence[name].managed_files_text) or self.evidence[name].has_earlier_deployment_data()
 
-    def _inspect_claim(self, name: str, claim: Claim) -> None:
+    def _inspect_claimed_path(self, name: str, claim: Claim) -> None:
         kind, path = claim["kind"], claim["path"]
         if kind == "version":
             versions = self.host.list_directory(posixpath.dirname(path), posixpath.basename(path))
@@ -222,24 +222,24 @@ class Survey:
             return  # The roles never change or remove a directory such as /tmp.
         claimed = [Path(other["path"]) for _, other in self.claims if other["path"] != path]
         contents = [entry for entry in self._list_directory_contents(path) if not any(other.is_relative_to(entry) for other in claimed)]
-        if claim["kind"] == "recovery" and self._has_cluster_state(path):
+        if claim["kind"] == "recovery" and self._is_initialized_recovery_dir(path):
             return
         is_shared = claim["kind"] == "recovery" and (
             self.evidence[name].component["shared_recovery"] or self.host.is_on_network_file_system(path)
         )
-        data = [] if is_shared else [entry for entry in contents if self._is_data_entry(entry)]
+        data = [] if is_shared else [entry for entry in contents if self._counts_as_foreign_data(entry)]
         self.claimed.preserved |= set(contents) - set(data)
         if data:
             names = ", ".join(posixpath.basename(entry) for entry in data[:4]) + (", ..." if data[4:] else "")
             self.conflicts.append(Conflict(name, "data", path, claim["variable"], data, names))
 
-    def _is_data_entry(self, entry: str) -> bool:
+    def _counts_as_foreign_data(self, entry: str) -> bool:
         """Return whether a directory entry counts as data. Hidden files do not count, because the directory may be a user's home."""
         is_empty = self.host.is_directory(entry) and not self.host.list_directory(entry)
         is_nested = any(Path(other).is_relative_to(entry) for other in self._nested)
         return not (posixpath.basename(entry).startswith(".") or is_empty or is_nested)
 
-    def _has_cluster_state(self, path: str) -> bool:
+    def _is_initialized_recovery_dir(self, path: str) -> bool:
         """Return whether another host of the cluster has initialized the recovery directory."""
         return self.host.path_exists(f"{path}/.spark-ha-recovery") or all(
             self.host.path_exists(f"{path}/{end}") for end in ("cluster", "epoch")
@@ -293,7 +293,7 @@ class Survey:
                 if home != "$HOME" and self.host.symlink_target(path):
                     continue
                 text = untrusted_files.read_text_or_empty(self.host.path_under_root(path), "surrogateescape")
-            found = profiles.rewrite_conflicting_settings(text, home, is_conflicting_setting)
+            found = profiles.disable_conflicting_settings(text, home, is_conflicting_setting)
             if found.settings:
                 name = "zookeeper" if all(setting.startswith("ZOOKEEPER") for setting in found.settings) else "spark"
                 self.rewritten[path] = found.text

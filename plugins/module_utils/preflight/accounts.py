@@ -77,7 +77,7 @@ def select_account_ids(needs: NeedsByHost, probes: ProbesByHost) -> dict[str, in
     """Return the id with which each missing account is created, by variable. With 0, each host allocates an id."""
     selected = {}
     for account in account_ids.ALL:
-        hosts = _host_accounts(account, needs, probes)
+        hosts = _account_state_on_each_host(account, needs, probes)
         existing = [host.existing_id for host in hosts if host.existing_id is not None]
         selected[account.variable] = account_ids.select_id(account, hosts[0].configured_id if hosts else 0, existing)
     return selected
@@ -87,7 +87,7 @@ def check_host_account_ids(needs: NeedsByHost, probes: ProbesByHost) -> Iterator
     """Yield the accounts whose ids differ from the inventory's, or differ between hosts where that matters."""
     yield from _check_id_collisions(needs, probes)
     for account in account_ids.ALL:
-        hosts = _host_accounts(account, needs, probes)
+        hosts = _account_state_on_each_host(account, needs, probes)
         if any(host.configured_id for host in hosts):
             yield from _check_ids_match_inventory(account, hosts)
         else:
@@ -99,7 +99,7 @@ def _check_id_collisions(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[P
     selected = select_account_ids(needs, probes)
     for account in account_ids.ALL:
         number = selected[account.variable]
-        new_hosts = [host for host in _host_accounts(account, needs, probes) if host.existing_id is None]
+        new_hosts = [host for host in _account_state_on_each_host(account, needs, probes) if host.existing_id is None]
         if not number or not new_hosts:
             continue
         if any(needs[host.host]["security"]["account"].get("id") == number for host in new_hosts):
@@ -114,7 +114,7 @@ def _check_id_collisions(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[P
         )
 
 
-def _host_accounts(account: AccountId, needs: NeedsByHost, probes: ProbesByHost) -> list[HostAccount]:
+def _account_state_on_each_host(account: AccountId, needs: NeedsByHost, probes: ProbesByHost) -> list[HostAccount]:
     """Return the state of an account on each probed host that needs it."""
     hosts = []
     for host, probe in probes.items():

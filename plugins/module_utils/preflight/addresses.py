@@ -129,12 +129,12 @@ def _check_zookeeper_loopback(inventory: Inventory) -> Iterator[Problem]:
 
 def _check_host_addresses(inventory: Inventory) -> Iterator[Problem]:
     """Find hosts that would have the same address, and loopback addresses that peers cannot reach."""
-    yield from _check_cluster_addresses(inventory)
-    yield from _check_ssh_addresses(inventory)
+    yield from _check_duplicate_cluster_addresses(inventory)
+    yield from _check_duplicate_ssh_addresses(inventory)
     yield from _check_loopback_addresses(inventory)
 
 
-def _check_cluster_addresses(inventory: Inventory) -> Iterator[Problem]:
+def _check_duplicate_cluster_addresses(inventory: Inventory) -> Iterator[Problem]:
     hosts = inventory.cluster_hosts()
     for variable in ("cluster_address", "cluster_ip"):
         for value, same in inventory.group_hosts_by_value(variable, hosts):
@@ -142,7 +142,7 @@ def _check_cluster_addresses(inventory: Inventory) -> Iterator[Problem]:
                 yield _duplicate_address_problem(variable, value, same)
 
 
-def _check_ssh_addresses(inventory: Inventory) -> Iterator[Problem]:
+def _check_duplicate_ssh_addresses(inventory: Inventory) -> Iterator[Problem]:
     by_ssh: dict[tuple[str, Any], list[str]] = {}
     for host in inventory.cluster_hosts():
         address = inventory.host_variable(host, "ansible_host")

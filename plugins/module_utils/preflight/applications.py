@@ -52,9 +52,9 @@ def check_version_change_impact(needs: NeedsByHost, measured: ProbesByHost, acce
     }
     running = running_applications(facts)
     found = [
-        *_check_removed_minor_versions(needs, facts, running),
+        *_check_removed_versions_in_use(needs, facts, running),
         *_check_executor_loss_on_upgrade(needs, facts, moving, running),
-        *_check_spark_home_link_users(needs, facts, moving, running),
+        *_check_programs_using_spark_home(needs, facts, moving, running),
     ]
     return [replace(problem, warning=problem.warning or accepted) for problem in found]
 
@@ -90,7 +90,7 @@ def _version_from_directory(directory: str) -> str:
     return directory.removeprefix("spark-")
 
 
-def _runs_worker_implementation(facts: HostFacts, kind: str) -> bool:
+def _runs_worker_of_type(facts: HostFacts, kind: str) -> bool:
     return bool(facts["daemons"].get("spark-worker.service") == kind)
 
 
@@ -100,14 +100,14 @@ def _offered_spark_versions(facts: HostFacts) -> list[str]:
     return [version for version in dict.fromkeys([facts["spark_installed"], *further]) if version]
 
 
-def _check_removed_minor_versions(needs: NeedsByHost, facts: FactsByHost, running: Sequence[Application]) -> Iterator[Problem]:
+def _check_removed_versions_in_use(needs: NeedsByHost, facts: FactsByHost, running: Sequence[Application]) -> Iterator[Problem]:
     """Find minor versions of Spark that running applications use and that the run would remove from sparkd workers."""
     hosts: dict[str, list[str]] = {}
     served: dict[str, str] = {}
     kept: list[str] = []
     for host, found in facts.items():
         need = needs.get(host)
-        if not need or not _runs_worker_implementation(found, "sparkd") or need["daemons"] != "sparkd":
+        if not need or not _runs_worker_of_type(found, "sparkd") or need["daemons"] != "sparkd":
             continue
         kept = [str(version) for version in need["extra_versions"]]
         served |= {minor_version(version): version for version in _offered_spark_versions(found)}
@@ -150,9 +150,7 @@ def _check_executor_loss_on_upgrade(
 def would_restart_kill_executors(need: Requirements, facts: HostFacts) -> bool:
     """Return whether restarting the host's worker would kill executors. That requires Apache's Worker before and after the run."""
     return (
-        _runs_worker_implementation(facts, "apache")
-        and need["daemons"] == "apache"
-        and any(user["application"] for user in facts["spark_users"])
+        _runs_worker_of_type(facts, "apache") and need["daemons"] == "apache" and any(user["application"] for user in facts["spark_users"])
     )
 
 
@@ -191,7 +189,7 @@ def _executor_loss_problems(
         )
 
 
-def _check_spark_home_link_users(
+def _check_programs_using_spark_home(
     needs: NeedsByHost,
     facts: FactsByHost,
     moving: Mapping[str, str],
@@ -201,7 +199,7 @@ def _check_spark_home_link_users(
     by_id = {app.id: str(app) for app in running}
     for host, version in moving.items():
         linked = [user for user in facts[host]["spark_users"] if user["linked"] and user["program"] not in DAEMONS]
-        if _runs_worker_implementation(facts[host], "apache"):
+        if _runs_worker_of_type(facts[host], "apache"):
             # Do not report the executors here, because restarting Apache's Worker kills them anyway.
             linked = [user for user in linked if not user["application"]]
         for python, fix in ((False, RESTART_FIX), (True, PYTHON_PATH)):

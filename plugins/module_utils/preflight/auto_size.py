@@ -142,7 +142,7 @@ def _add_default_sizes(result: Sizes, capacities: Sequence[Capacity], explicit: 
     result.report += [
         f"Default driver: {_describe_process_size(plan.driver)}",
         f"Default executor: {_describe_process_size(plan.executor)}; one job can get {plan.executors} of them",
-        *_describe_queue_maximums(capacities, {**explicit, **result.properties}, has_limits),
+        *_describe_queue_share_for_one_job(capacities, {**explicit, **result.properties}, has_limits),
     ]
     if not plan.fits:
         when = "after the loss of a worker" if plan.executors else "on these workers"
@@ -164,7 +164,7 @@ def _describe_worker_offers(offers: Mapping[str, Capacity]) -> list[str]:
     return [f"Offer of {format_name_list(hosts)}: {offer.cores} core(s), {offer.memory_mb} MiB" for offer, hosts in hosts_of.items()]
 
 
-def _describe_queue_maximums(capacities: Sequence[Capacity], properties: Mapping[str, str], has_limits: bool) -> Iterator[str]:
+def _describe_queue_share_for_one_job(capacities: Sequence[Capacity], properties: Mapping[str, str], has_limits: bool) -> Iterator[str]:
     """Yield the queue maximums that a default job needs, also after the loss of the largest of several workers."""
     executor = computed_executors.executor_from_properties(properties, None, has_limits)
     if executor is None:

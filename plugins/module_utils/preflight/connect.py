@@ -12,7 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security import can_jobs_read_host_key
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security import can_jobs_read_host_tls_key
 
 BALANCER = "spark_connect_balancer"
 
@@ -78,7 +78,7 @@ def _check_load_balancer(inventory: Inventory, servers: list[str]) -> Iterator[P
         if masters and as_bool(inventory.host_variable(masters[0], "cluster_secure", False)):
             problem = f"Submitted code can read the Connect hosts' certificates, which would be valid for the master {masters[0]}."
             # Jobs on the master's own host can already read a certificate for its name.
-            is_new_access = can_jobs_read_host_key(inventory, hosts[0]) and not can_jobs_read_host_key(inventory, masters[0])
+            is_new_access = can_jobs_read_host_tls_key(inventory, hosts[0]) and not can_jobs_read_host_tls_key(inventory, masters[0])
             yield Problem(hosts, BALANCER, shown, problem, "give the load balancer a DNS name of its own.", warning=not is_new_access)
 
 

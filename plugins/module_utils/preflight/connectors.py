@@ -58,7 +58,7 @@ def check_inventory(inventory: Inventory) -> Iterator[Problem]:
         yield from _check_s3_locations(values, hosts)
         yield from _check_s3_endpoint(values, hosts)
         yield from _check_s3_credentials(values, hosts)
-        yield from _check_conditional_writes(values, versions, hosts)
+        yield from _check_s3_conditional_writes(values, versions, hosts)
     else:
         yield from _check_missing_s3_connector(inventory, hosts)
 
@@ -78,7 +78,7 @@ def _check_native_engine(inventory: Inventory, values: Mapping[str, Any], wanted
             yield Problem((host,), "spark_connect_properties", native_engine.PROPERTY, "The server's Spark has no native engine.", fix)
 
 
-def runs_native_jobs(inventory: Inventory, host: str) -> bool:
+def needs_native_engine_cpu(inventory: Inventory, host: str) -> bool:
     """Return whether a host's processor must support the native engine."""
     given = inventory.host_variable(host, VARIABLE)
     is_installed = isinstance(given, list) and native_engine.CONNECTOR in (str(entry).strip().lower() for entry in given)
@@ -110,11 +110,11 @@ def _check_connector_releases(inventory: Inventory, values: Mapping[str, Any], e
         return
     if entry in CONNECTORS:
         problem = f"This connector has no usable release for Spark {format_name_list(lacking)}."
-        works = [version for version in inventory.checksums if connectors.release_coordinates(entry, version)]
+        works = [version for version in inventory.checksums if connectors.maven_coordinates_template(entry, version)]
         name = "spark_version" if versions[0] in lacking else "spark_extra_versions"
         fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {format_name_list(works)}' if works else ''}."
     else:
-        problem = connectors.describe_version_mismatch(entry, lacking[0], inventory.lines)
+        problem = connectors.describe_jar_version_mismatch(entry, lacking[0], inventory.lines)
         fix = "add or use the coordinates for that Spark version."
     is_needed = entry == "s3" and any(connectors.s3_locations(values).values())
     yield Problem(tuple(inventory.spark_hosts()), VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
@@ -144,7 +144,9 @@ def _check_extra_jars(inventory: Inventory, main: str) -> Iterator[Problem]:
         with contextlib.suppress(ValueError, TypeError):  # The role spark reports invalid entries.
             jars = spark_extras.parse_extra_jars(value)
             for jar in jars:
-                found = [connectors.describe_version_mismatch(jar.name, version, inventory.lines) for version in jar.versions or (main,)]
+                found = [
+                    connectors.describe_jar_version_mismatch(jar.name, version, inventory.lines) for version in jar.versions or (main,)
+                ]
                 if "hadoop-aws" in jar.name and not any(re.search("bundle|aws-java-sdk", other.name) for other in jars):
                     found.append("The jar also needs the AWS SDK, because spark_extra_jars resolves no dependencies.")
                 if any(found):
@@ -162,10 +164,12 @@ def _check_missing_s3_connector(inventory: Inventory, hosts: tuple[str, ...]) ->
         )
 
 
-def _check_conditional_writes(values: Mapping[str, Any], versions: Sequence[str], hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_s3_conditional_writes(values: Mapping[str, Any], versions: Sequence[str], hosts: tuple[str, ...]) -> Iterator[Problem]:
     """Report Spark 4.0, whose Hadoop cannot send a conditional write. The first of `versions` is spark_version."""
     unsafe = [
-        version for version in versions if connectors.minor_version(version) == "4.0" and connectors.release_coordinates("s3", version)
+        version
+        for version in versions
+        if connectors.minor_version(version) == "4.0" and connectors.maven_coordinates_template("s3", version)
     ]
     if not unsafe or not connectors.uses_conditional_writes(values):
         return
@@ -174,7 +178,7 @@ def _check_conditional_writes(values: Mapping[str, Any], versions: Sequence[str]
         "so two drivers could commit the same Delta Lake version or stream batch on S3. Jobs fail when they commit either there."
     )
     fix = f"use Spark 4.1.4 or 3.5.10 instead. {connectors.CONDITIONAL_WRITES_OPT_OUT}"
-    is_error = versions[0] in unsafe and connectors.has_delta(values)
+    is_error = versions[0] in unsafe and connectors.has_delta_lake(values)
     yield Problem(hosts, VARIABLE, "s3", problem, fix, warning=not is_error)
 
 

@@ -13,7 +13,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting imp
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, correct_typo, format_value
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
+    Inventory,
+    Problem,
+    find_typo_correction,
+    format_value,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SizesRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost, measured_facts
@@ -83,7 +88,7 @@ def _check_property(name: str, value: str) -> Iterator[Finding]:
     if not name.startswith("spark."):
         fix = "set it in spark_environment." if name.isupper() else f"correct the name. For a Hadoop property, write spark.hadoop.{name}."
         yield name, "Spark ignores properties whose names do not start with the prefix spark.", fix
-    elif name not in PROPERTIES and (meant := correct_typo(name.replace(".", "_").lower(), _TYPO_CANDIDATES)):
+    elif name not in PROPERTIES and (meant := find_typo_correction(name.replace(".", "_").lower(), _TYPO_CANDIDATES)):
         yield name, "Spark has no property of this name, so it would have no effect.", f"did you mean {_TYPO_CANDIDATES[meant]}?"
     elif _OTHER_MANAGER.match(name):
         yield name, "This property belongs to another cluster manager and has no effect in standalone mode.", "remove the property."
@@ -207,7 +212,7 @@ def _check_host_specific_addresses(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(tuple(shared), f"spark_defaults, {name}", format_value(name, address), problem, fix, warning=True)
 
 
-def build_sizes_request(inventory: Inventory, host: str) -> SizesRequest:
+def collect_size_settings(inventory: Inventory, host: str) -> SizesRequest:
     """Return a host's input for ``check_sizes_against_hardware``.
 
     The input has the memory and core settings in spark_defaults, and the worker's configured resources.

@@ -73,7 +73,7 @@ def build_probe_request(inventory: Inventory, host: str) -> ForeignRequest:
     if host in inventory.spark_hosts():
         groups = [group for group in KNOWN_GROUPS if host in inventory.hosts_in_group(group)]
         line = inventory.lines.get(".".join(str(get("spark_version")).split(".")[:2]), {})
-        result["spark"] = claims.build_spark_claims(get, claims.spark_units(get, groups), str(line.get("scala", "")))
+        result["spark"] = claims.build_spark_claims(get, claims.spark_units_for_groups(get, groups), str(line.get("scala", "")))
     if host in inventory.zookeeper_hosts():
         result["zookeeper"] = claims.build_zookeeper_claims(get)
     return result

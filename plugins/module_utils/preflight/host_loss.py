@@ -18,7 +18,7 @@ def check_timeouts(inventory: Inventory) -> list[Problem]:
     return [
         *_check_zookeeper_leader_timeout(inventory),
         *_check_lone_zookeeper_on_master(inventory),
-        *_check_driver_restart_setting(inventory),
+        *_check_ineffective_driver_restart(inventory),
     ]
 
 
@@ -53,7 +53,7 @@ def _check_lone_zookeeper_on_master(inventory: Inventory) -> Iterator[Problem]:
     yield Problem((host,), SILENCE_TIMEOUT, str(inventory.host_variable(host, SILENCE_TIMEOUT)), problem, fix, warning=True)
 
 
-def _check_driver_restart_setting(inventory: Inventory) -> Iterator[Problem]:
+def _check_ineffective_driver_restart(inventory: Inventory) -> Iterator[Problem]:
     """Warn if spark_silence_restarts_drivers has no effect."""
     variable = "spark_silence_restarts_drivers"
     masters = [host for host in inventory.hosts_in_group("spark_masters") if inventory.host_variable(host, "spark_daemons") == "sparkd"]

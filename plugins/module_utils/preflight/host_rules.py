@@ -84,7 +84,7 @@ class ProbedCluster:
     @cached_property
     def required_security_switch(self) -> security_switch.Switch | None:
         """The change of the security settings for which this run must stop the cluster."""
-        return security_switch.find_required_switch(self.needs, {**self.probed_masters, **self.host_facts})
+        return security_switch.find_change_needing_cluster_stop(self.needs, {**self.probed_masters, **self.host_facts})
 
 
 @dataclass(frozen=True)
@@ -123,7 +123,7 @@ def run_host_checks(cluster: ProbedCluster, selected: SelectedLayout) -> list[Pr
         *foreign.check_software_conflicts(needs, cluster.successful_probes),
         *paths.check_probed_paths(needs, cluster.successful_probes),
         *defaults.check_sizes_against_hardware(needs, cluster.successful_probes),
-        *security.check_master_account_ids(needs, cluster.host_facts),
+        *security.check_master_account_conflicts(needs, cluster.host_facts),
         *port_ranges.check_ranges_fit_largest_worker(needs, cluster.host_facts),
         *connect.check_connect_jar_installed(needs, cluster.host_facts),
         *connectors.check_s3_event_log_support(needs, cluster.host_facts),
@@ -168,6 +168,6 @@ def build_decisions_for_roles(cluster: ProbedCluster, selected: SelectedLayout) 
         fragile=applications.hosts_unsafe_to_restart(needs, cluster.probes),
         accept_application_loss=cluster.accepts_loss,
         fips=any(probe["survey"]["fips"] == "1" for probe in cluster.probes.values() if "survey" in probe),
-        unpredictable=system.hosts_check_mode_cannot_predict(cluster.probes, cluster.groups),
+        unpredictable=system.hosts_unpredictable_in_check_mode(cluster.probes, cluster.groups),
         records=json.dumps(changes.plan_deployment_records(cluster.run, cluster.deployment_records)),
     )

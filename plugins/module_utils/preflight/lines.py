@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values import check_value
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values import find_variable_value_problem
 
 #: Matches three numbers with an optional pre-release suffix.
 VERSION = re.compile(r"[0-9]+\.[0-9]+\.[0-9]+([.-][0-9A-Za-z.]+)?")
@@ -86,7 +86,7 @@ def _check_java_version(
     for value, same in inventory.group_hosts_by_value("java_version", hosts):
         number = as_int(value)
         wrong = tuple(host for host in same if not inventory.host_variable(host, "java_home"))
-        known = check_value("java_version", value, inventory.specs.get("java_version", {})) is None
+        known = find_variable_value_problem("java_version", value, inventory.specs.get("java_version", {})) is None
         if known and number and number not in fits and wrong:
             yield Problem(
                 wrong,

@@ -51,16 +51,16 @@ def check_unquoted_value(variable: str, kind: str, result: Any, literal: Literal
     """
     if literal.typed.lower() == literal.parsed.lower() or kind == "bool" or (variable in _INTERPRETED and literal.is_boolean):
         return
-    settings = _affected_settings(variable, result, literal)
+    settings = _settings_containing_literal(variable, result, literal)
     if not settings:
         return
     if kind in ("int", "float"):
         yield from _check_octal_number(literal, settings)
     else:
-        yield from _check_converted_text(literal, settings, kind)
+        yield from _check_text_changed_by_parsing(literal, settings, kind)
 
 
-def _affected_settings(variable: str, result: Any, literal: Literal) -> dict[str, str]:
+def _settings_containing_literal(variable: str, result: Any, literal: Literal) -> dict[str, str]:
     """Return the name and the final text of each setting that contains the value."""
     if not literal.referenced:
         return {".".join(literal.path[1:]) or variable: literal.parsed}
@@ -79,7 +79,7 @@ def _check_octal_number(literal: Literal, settings: Mapping[str, str]) -> Iterat
         )
 
 
-def _check_converted_text(literal: Literal, settings: Mapping[str, str], kind: str) -> Iterator[Problem]:
+def _check_text_changed_by_parsing(literal: Literal, settings: Mapping[str, str], kind: str) -> Iterator[Problem]:
     changes_secret = any(is_secret(name, literal.typed) for name in settings)
     if not changes_secret and all(_keeps_meaning_when_parsed(name, literal) for name in settings):
         return

@@ -72,7 +72,7 @@ def check_host_measurements(
             *_check_programs_and_tmp_dir(host, need, facts),
         ]
     found += _check_zookeeper_ids(needs, measured)
-    found += _check_daemon_implementation(needs, measured)
+    found += _check_daemon_type_change(needs, measured)
     return found
 
 
@@ -83,7 +83,7 @@ def probe_failure_problems(measured: ProbesByHost) -> list[Problem]:
 
 def changes_daemon_implementation(needs: NeedsByHost, measured: ProbesByHost) -> bool:
     """Return whether the run would replace one daemon implementation with the other."""
-    return any(need["migrating"] for need in needs.values()) or any(_check_daemon_implementation(needs, measured))
+    return any(need["migrating"] for need in needs.values()) or any(_check_daemon_type_change(needs, measured))
 
 
 def _probe_failure_problem(host: str, result: HostResult) -> Problem:
@@ -321,7 +321,7 @@ def _check_zookeeper_ids(needs: NeedsByHost, measured: ProbesByHost) -> Iterator
             )
 
 
-def _check_daemon_implementation(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
+def _check_daemon_type_change(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
     """Warn if the running daemon implementation differs from spark_daemons, because the run would replace it."""
     hosts: dict[tuple[str, str], list[str]] = {}
     for host, facts in measured_facts(measured).items():

@@ -169,7 +169,7 @@ class Inventory:
 
 def format_value(variable: str, value: Any) -> str:
     """Format a value for a message as truncated JSON. Secrets are hidden."""
-    if correct_typo(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS, NOTIFICATION_URLS]):
+    if find_typo_correction(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS, NOTIFICATION_URLS]):
         return NOT_SHOWN
     try:
         text = json.dumps(value, ensure_ascii=False)
@@ -204,14 +204,14 @@ def find_most_similar_name(name: str, known: Iterable[str], cutoff: float = 0.6)
     return matches[0] if matches else None
 
 
-def correct_typo(name: str, known: Collection[str]) -> str | None:
+def find_typo_correction(name: str, known: Collection[str]) -> str | None:
     """Return the known name of which ``name`` is a typo: up to two wrong, missing, extra or swapped letters."""
     if name in known:
         return name
     near = [
         (distance, other)
         for other in known
-        if (distance := _edit_distance(name, other)) <= MAX_EDITS and not _has_different_word(name, other)
+        if (distance := _edit_distance(name, other)) <= MAX_EDITS and not _differs_by_more_than_typo(name, other)
     ]
     return min(near)[1] if near else None
 
@@ -228,7 +228,7 @@ def expand_abbreviated_name(name: str, known: Collection[str]) -> str | None:
     return min(filter(matches_abbreviation, known), key=len, default=None)
 
 
-def _has_different_word(one: str, other: str) -> bool:
+def _differs_by_more_than_typo(one: str, other: str) -> bool:
     """Return whether two names contain different words and not just a typo. An example is cluster_id and cluster_ip."""
     mine, theirs = one.split("_"), other.split("_")
     return len(mine) == len(theirs) and any(

@@ -114,5 +114,5 @@ def connection_errors(nodes: Nodes, links: Iterable[Link], results: Mapping[str,
         if "errors" in source and destination.get("stopped"):
             port = representative_port(link.ports)
             error = source["errors"].get(f"{nodes[link.destination].ip}:{port}", "")
-            found[link] = error if tcp_probe.is_blocked(error, is_listening=port not in destination["closed"]) else ""
+            found[link] = error if tcp_probe.indicates_blocked_port(error, is_listening=port not in destination["closed"]) else ""
     return found

@@ -37,7 +37,7 @@ class Verdict(NamedTuple):
 
 def evaluate_network_test(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> Verdict:
     """Evaluate the hosts' measurements. A problem is an error if it affects a new host, and otherwise a warning."""
-    address_error = _check_own_addresses(nodes, results)
+    address_error = _unbindable_address_error(nodes, results)
     if address_error:
         return Verdict(address_error, [], {})
     tests = plan_network_tests(nodes)
@@ -53,7 +53,7 @@ def evaluate_network_test(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]
     return Verdict("", warnings, _records_of_passed_hosts(tests, found))
 
 
-def _check_own_addresses(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> str:
+def _unbindable_address_error(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> str:
     """Return an error if the services of a new host cannot bind to its address, and otherwise an empty string."""
     foreign = [
         f"{name} ({node.ip})"

@@ -50,7 +50,7 @@ def failed_connections(probes: Probes, nodes: Nodes, errors: Mapping[str, Mappin
     failed = {}
     for link in connections_to_test(nodes):
         error = errors.get(link.source, {}).get(destination_endpoint(nodes, link), "")
-        if tcp_probe.is_blocked(error, _is_listening(probes[link.destination], nodes[link.destination].ip, link)):
+        if tcp_probe.indicates_blocked_port(error, _is_listening(probes[link.destination], nodes[link.destination].ip, link)):
             failed[link] = error
     return failed
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, NOTIFICATION_URLS, Inventory, Problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.timers import check_url
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.timers import check_http_url_format
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedule_records import validate_schedule_name
 
 
@@ -38,4 +38,4 @@ def _check_url_mapping(urls: object) -> Iterator[tuple[str, str]]:
         yield problem, "use the form {data-team: https://HOST/PATH}."
         return
     for name, url in urls.items():
-        yield from check_url(url, f"The value of {name}")
+        yield from check_http_url_format(url, f"The value of {name}")

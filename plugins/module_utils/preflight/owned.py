@@ -134,11 +134,11 @@ def check_conflicting_settings(inventory: Inventory) -> list[Problem]:
             found.setdefault(entry, []).append(host)
     return [
         *_check_environment_lines(inventory),
-        *(problem for entry, hosts in found.items() for problem in _check_setting(inventory, entry, hosts)),
+        *(problem for entry, hosts in found.items() for problem in _check_setting_for_conflict(inventory, entry, hosts)),
     ]
 
 
-def _check_setting(inventory: Inventory, entry: Entry, hosts: list[str]) -> Iterator[Problem]:
+def _check_setting_for_conflict(inventory: Inventory, entry: Entry, hosts: list[str]) -> Iterator[Problem]:
     for warning, trouble in (
         (entry.tolerated, _find_setting_error(inventory, entry, hosts)),
         (True, _find_setting_warning(inventory, entry, hosts)),

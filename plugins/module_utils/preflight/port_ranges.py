@@ -32,7 +32,7 @@ def _message_to_problem(hosts: Sequence[str], size: int, message: str) -> Proble
     return Problem(tuple(hosts), "spark_port_range", str(size), f"{problem}.", fix[0].lower() + fix[1:])
 
 
-def check_inventory(inventory: Inventory, ports: Mapping[str, Sequence[tuple[int, str]]]) -> list[Problem]:
+def check_port_range_conflicts(inventory: Inventory, ports: Mapping[str, Sequence[tuple[int, str]]]) -> list[Problem]:
     """Return the problems with the ranges. ``ports`` has each host's other ports with their variables."""
     found: dict[Problem, list[str]] = {}
     for host in inventory.spark_hosts():

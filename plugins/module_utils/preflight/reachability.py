@@ -69,7 +69,7 @@ def describe_skipped_workers(dropped: Sequence[str]) -> str:
     return f"This run skips {count}: {', '.join(dropped)}. Run the playbook again after the repair."
 
 
-def describe_excluded_hosts(excluded: Sequence[str]) -> str:
+def describe_hosts_outside_limit(excluded: Sequence[str]) -> str:
     """Return the message about the hosts that --limit excludes from a deployment."""
     return (
         f"--limit excludes {format_name_list(excluded)}. An excluded host needs another run of site.yml, "

@@ -36,7 +36,7 @@ def check_running_daemon_releases(facts: FactsByHost, groups: Mapping[str, Seque
     stop_commands = []
     # The workers stop first, so that the leader records the end of their drivers.
     for service in (SERVICES["worker"], SERVICES["master"]):
-        too_old = _find_outdated_daemons(facts, service.main_unit)
+        too_old = _find_unsupported_old_daemons(facts, service.main_unit)
         if not too_old:
             continue
         hosts += too_old
@@ -57,7 +57,7 @@ def check_running_daemon_releases(facts: FactsByHost, groups: Mapping[str, Seque
     yield Problem(tuple(dict.fromkeys(hosts)), "sparkd", f"older than {oldest}", problem, "\n     ".join([fix, *stop_commands]))
 
 
-def _find_outdated_daemons(facts: FactsByHost, unit: str) -> dict[str, str]:
+def _find_unsupported_old_daemons(facts: FactsByHost, unit: str) -> dict[str, str]:
     """Return the release of each host on which a unit runs a sparkd that is too old."""
     too_old = {}
     for host, measurements in facts.items():

@@ -44,7 +44,7 @@ def build_cluster_requirements(inventory: Inventory) -> ClusterPlan:
     indexes: dict[str, int] = {}
     hosts = {}
     for host in inventory.cluster_hosts():
-        profile = _build_host_profile(inventory, host)
+        profile = _build_host_requirements(inventory, host)
         hosts[host] = indexes.setdefault(repr(profile), len(profiles))
         if hosts[host] == len(profiles):
             profiles.append(profile)
@@ -72,7 +72,7 @@ def host_requirements(planned: ClusterPlan, host: str) -> Requirements:
     return {**profile, "names": planned["names"] if profile["resolves_names"] else {}}
 
 
-def probe_arguments(required: Requirements) -> ProbeArguments:
+def build_host_probe_arguments(required: Requirements) -> ProbeArguments:
     """Return the arguments of the module preflight_host that measure a host's requirements."""
     if not required:
         return ProbeArguments(ports=[], names=[], programs=[])
@@ -113,12 +113,12 @@ class _Host:
         """Return a variable as text, which is empty if the variable is not set."""
         return str(self.get(variable) or "")
 
-    def spark_variable_text(self, variable: str) -> str:
+    def variable_text_if_spark_host(self, variable: str) -> str:
         """Return a variable as text, which is empty on a host without Spark."""
         return self.variable_text(variable) if self.has_spark else ""
 
 
-def _build_host_profile(inventory: Inventory, name: str) -> Profile:
+def _build_host_requirements(inventory: Inventory, name: str) -> Profile:
     """Return a host's requirements. They are stored in a task's result, so they must not contain secrets."""
     host = _Host(inventory, name)
     is_migrating = bool(host.get("migrate_to"))
@@ -131,23 +131,23 @@ def _build_host_profile(inventory: Inventory, name: str) -> Profile:
         sessions=_needs_zookeeper_cons_command(host),
         sparkd_python=host.variable_text("sparkd_python") if host.has_sparkd else "",
         ports=[RequiredPort(port=port, variable=variable, what=what) for port, variable, what, _ in host_listening_ports(inventory, name)],
-        paths=_paths_needing_space(host),
+        paths=_paths_to_check_for_free_space(host),
         resolves_names=not as_bool(host.get("names_manage_etc_hosts", True)),
-        spark_version=host.spark_variable_text("spark_version"),
+        spark_version=host.variable_text_if_spark_host("spark_version"),
         # Preflight warns if this value differs from the running daemon implementation, which migrate.yml changes on purpose.
-        daemons="" if is_migrating else host.spark_variable_text("spark_daemons"),
+        daemons="" if is_migrating else host.variable_text_if_spark_host("spark_daemons"),
         migrating=is_migrating,
         programs=_required_programs(host),
         tmp_dir=_java_tmp_dir(host),
         master_page=_master_web_endpoint(host),
         accept_application_loss=bool(as_bool(host.get("accept_application_loss", False))),
-        spark_root=host.spark_variable_text("spark_install_root"),
-        spark_home=host.spark_variable_text("spark_home"),
+        spark_root=host.variable_text_if_spark_host("spark_install_root"),
+        spark_home=host.variable_text_if_spark_host("spark_home"),
         units=["spark-master.service", "spark-worker.service"] if host.has_spark else [],
         extra_versions=_extra_spark_versions(host),
         connect=name in inventory.hosts_in_group("spark_connect"),
         s3_event_logs=connectors.s3_location_without_connector(inventory, name, "spark_history_dir") if host.is_history else "",
-        native_engine=connectors.runs_native_jobs(inventory, name),
+        native_engine=connectors.needs_native_engine_cpu(inventory, name),
         accounts=accounts.required_accounts(inventory, name),
         shared_directories=accounts.shared_directories(inventory, name),
         foreign=foreign.build_probe_request(inventory, name),
@@ -156,7 +156,7 @@ def _build_host_profile(inventory: Inventory, name: str) -> Profile:
         port_ranges=port_ranges.build_port_ranges_request(inventory, name),
         layout=LayoutRequest(master=host.is_master, conf_dir=str(host.get("spark_conf_dir"))),
         network=network_ports.required_ports(inventory, name),
-        sizes=preflight_defaults.build_sizes_request(inventory, name),
+        sizes=preflight_defaults.collect_size_settings(inventory, name),
         auto_size=auto_size.build_sizing_request(inventory, name),
         new_defaults=new_defaults.build_expected_defaults(inventory, name),
         storage=preflight_paths.build_storage_request(inventory, name),
@@ -168,7 +168,7 @@ def _build_host_profile(inventory: Inventory, name: str) -> Profile:
 
 
 def _pyspark_interpreter_path(host: _Host) -> str:
-    python = host.spark_variable_text("spark_python")
+    python = host.variable_text_if_spark_host("spark_python")
     # A relative path refers to a Python that each application ships in an archive. It cannot be checked on the host.
     return "" if python.startswith(".") else python
 
@@ -214,7 +214,7 @@ def _needs_zookeeper_cons_command(host: _Host) -> bool:
     return host.get("spark_daemons") != "sparkd" and bool(as_bool(host.get("spark_master_fencing", True)))
 
 
-def _paths_needing_space(host: _Host) -> list[str]:
+def _paths_to_check_for_free_space(host: _Host) -> list[str]:
     variables = []
     if host.has_spark:
         variables += ["spark_install_root", "spark_state_dir", "spark_log_dir"]

@@ -44,7 +44,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     KNOWN_GROUPS,
     Inventory,
     Problem,
-    correct_typo,
+    find_typo_correction,
     format_value,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values import check_values
@@ -130,7 +130,7 @@ def check_misspelled_groups(inventory: Inventory) -> Iterator[Problem]:
             continue
         if set(inventory.related.get(group, ())) & set(KNOWN_GROUPS):
             continue  # A parent or child of a cluster group is intentional and not a typo.
-        typo = correct_typo(group, KNOWN_GROUPS)
+        typo = find_typo_correction(group, KNOWN_GROUPS)
         meant = typo or OTHER_NAMES.get(group)
         if not meant or all(host in inventory.hosts_in_group(meant) for host in hosts):
             continue  # No cluster group has a similar name, or all these hosts are also in the similarly named cluster group.
@@ -437,7 +437,7 @@ def _check_port_ranges(inventory: Inventory) -> Iterable[Problem]:
     ports = {host: [(port, variable) for port, variable, *_ in host_listening_ports(inventory, host)] for host in inventory.spark_hosts()}
     for host, taken in ports.items():
         taken.append((as_int(inventory.host_variable(host, "ssh_trust_port")) or 22, "ssh_trust_port"))
-    return list(port_ranges.check_inventory(inventory, ports))
+    return list(port_ranges.check_port_range_conflicts(inventory, ports))
 
 
 def _suggest_free_port(inventory: Inventory, hosts: Iterable[str], near: int) -> int:

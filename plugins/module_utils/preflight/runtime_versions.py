@@ -39,10 +39,10 @@ def select_common_versions(hosts: Mapping[str, Candidates]) -> dict[str, str]:
     possible = Counter(version for candidates in hosts.values() for version in candidates.usable_versions)
     defaults = Counter(candidates.default for candidates in hosts.values())
 
-    def version_sort_key(version: str) -> tuple[int, int, tuple[int, ...]]:
+    def version_preference_key(version: str) -> tuple[int, int, tuple[int, ...]]:
         return -possible[version], -defaults[version], runtimes.version_tuple(version)
 
-    return {host: min(candidates.usable_versions, key=version_sort_key) for host, candidates in hosts.items()}
+    return {host: min(candidates.usable_versions, key=version_preference_key) for host, candidates in hosts.items()}
 
 
 def version_overrides_by_host(needs: NeedsByHost, probes: ProbesByHost) -> dict[str, dict[str, str]]:
@@ -90,20 +90,20 @@ def _host_candidate_versions(kind: str, need: Requirements, probe: HostResult) -
         major = facts["java"].partition(".")[0] if facts else ""
         return Candidates(major if major.isdigit() else "")
 
-    def plan_for_version(version: str = "") -> runtimes.Plan:
-        return runtimes.plan_runtime(
+    def plan_runtime_for_version(version: str = "") -> runtimes.Plan:
+        return runtimes.plan_runtime_installation(
             kind, survey, runtimes.restrict_to_version(need["runtimes"], kind, version), probe.get("interpreter", "")
         )
 
-    default = runtimes.planned_version(kind, survey, plan_for_version())
+    default = runtimes.planned_version(kind, survey, plan_runtime_for_version())
     # Stored by 0.2.0 or earlier: a deployed host without these links.
     link = survey["python_link"] if kind == "python" else survey["java_link"]
     is_deployed = link or (facts and facts["layout"]["has_spark"])
-    if is_deployed and plan_for_version().found:
+    if is_deployed and plan_runtime_for_version().found:
         return Candidates(default)
     allowed = need["runtimes"]["python"] if kind == "python" else need["runtimes"]["java"]
-    available = [version for version in allowed if runtimes.planned_version(kind, survey, plan_for_version(version)) == version]
+    available = [version for version in allowed if runtimes.planned_version(kind, survey, plan_runtime_for_version(version)) == version]
     # A host with a Python of its own does not get a pinned build only to match other hosts.
-    if not plan_for_version().uses_pinned_build:
-        available = [version for version in available if not plan_for_version(version).uses_pinned_build]
+    if not plan_runtime_for_version().uses_pinned_build:
+        available = [version for version in available if not plan_runtime_for_version(version).uses_pinned_build]
     return Candidates(default, frozenset(available))

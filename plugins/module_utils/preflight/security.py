@@ -40,7 +40,7 @@ def check_security_variables(inventory: Inventory) -> list[Problem]:
         return apache
     hosts = [host for host in hosts_with_setting_enabled(inventory) if host in inventory.spark_hosts()]
     if not hosts:
-        return [*_check_open_cluster_variables(inventory), *_check_external_zookeeper_ca(inventory)]
+        return [*_check_secure_only_variables(inventory), *_check_external_zookeeper_ca(inventory)]
     return [
         *_check_external_zookeeper_ca(inventory),
         *_check_cipher_support(inventory, hosts),
@@ -86,7 +86,7 @@ def _check_external_zookeeper_ca(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(tuple(hosts), "certificates_zookeeper_ca", "not set", problem, fix)
 
 
-def _check_open_cluster_variables(inventory: Inventory) -> Iterator[Problem]:
+def _check_secure_only_variables(inventory: Inventory) -> Iterator[Problem]:
     """Find variables that suggest a protection that an open cluster does not have."""
     for variable in ("spark_web_users", "spark_admin_password", "spark_auth_secret"):
         if hosts := tuple(host for host in inventory.spark_hosts() if inventory.host_variable(host, variable)):
@@ -241,10 +241,12 @@ def _check_separate_users(inventory: Inventory, hosts: list[str]) -> Iterator[Pr
         taken[account] = f"the user {login.name}"
         if unknown := [queue for queue in login.queues if queue not in queues]:
             yield Problem(everywhere, f"{where}, queues", unknown[0], "This queue does not exist.", "add it to spark_queues, or remove it.")
-    yield from _check_managed_users(users if isinstance(users, Mapping) else {}, web_logins.parse_logins(valid, True), everywhere)
+    yield from _check_names_in_manages_lists(users if isinstance(users, Mapping) else {}, web_logins.parse_logins(valid, True), everywhere)
 
 
-def _check_managed_users(users: Mapping[object, object], valid: Sequence[web_logins.Login], hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_names_in_manages_lists(
+    users: Mapping[object, object], valid: Sequence[web_logins.Login], hosts: tuple[str, ...]
+) -> Iterator[Problem]:
     """Reject each name in `manages` that is not a user who runs work. A later user with that name would be managed by accident."""
     invalid = set(map(str, users)) - {login.name for login in valid}  # `_check_web_logins` reports these entries.
     accepted = {SHARED_USER, *invalid, *(login.name for login in valid if login.can_submit_jobs)}
@@ -255,7 +257,7 @@ def _check_managed_users(users: Mapping[object, object], valid: Sequence[web_log
                 yield Problem(hosts, f"spark_web_users, {login.name}, manages", name, problem, "correct the name, or remove it.")
 
 
-def can_jobs_read_host_key(inventory: Inventory, host: str) -> bool:
+def can_jobs_read_host_tls_key(inventory: Inventory, host: str) -> bool:
     """Return whether jobs on a host can read the key of its certificate host_web."""
     runs_jobs = any(host in inventory.hosts_in_group(group) for group in JOB_GROUPS)
     return runs_jobs and not as_bool(inventory.host_variable(host, "spark_separate_users", False))
@@ -277,7 +279,7 @@ def _check_shared_certificate_names(inventory: Inventory, hosts: list[str]) -> I
                     "impersonate the masters to collect passwords and tokens."
                 )
                 fix = "use a DNS name that the masters' users do not connect to. It may have the same address."
-                is_readable = any(can_jobs_read_host_key(inventory, host) for host in same)
+                is_readable = any(can_jobs_read_host_tls_key(inventory, host) for host in same)
                 yield Problem(same, variable, format_value(variable, value), problem, fix, warning=not is_readable)
 
 
@@ -286,7 +288,7 @@ def _normalize_host_name(value: object) -> str:
     return re.sub(r"^\w+://(\[.*?\]|[^/:]*).*", r"\1", str(value)).strip("[]").rstrip(".").lower()
 
 
-def check_master_account_ids(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def check_master_account_conflicts(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Find masters on which spark_master_uid belongs to another account, or on which spark_master_user has another id."""
     for host, found in facts.items():
         wanted = needs[host]["security"]["account"]

@@ -58,7 +58,7 @@ def check_insecure_settings(inventory: Inventory) -> list[Problem]:
     hosts: dict[tuple[owned.Entry, bool], dict[str, None]] = {}  # by entry, and by whether _always_checked_settings lacks the entry
     services: dict[owned.Entry, dict[str, None]] = {}
     for host in filter(inventory.spark_hosts().__contains__, hosts_with_setting_enabled(inventory)):
-        strict = _always_checked_settings(inventory, host)
+        strict = _user_properties_before_overrides(inventory, host)
         for entry in strict:
             hosts.setdefault((entry, False), {})[host] = None
         reported = {(entry.name, entry.value) for entry in strict}
@@ -76,7 +76,7 @@ def check_insecure_settings(inventory: Inventory) -> list[Problem]:
     return [*problems, *_check_zookeeper_tls_bypass(inventory)]
 
 
-def _always_checked_settings(inventory: Inventory, host: str) -> list[owned.Entry]:
+def _user_properties_before_overrides(inventory: Inventory, host: str) -> list[owned.Entry]:
     """Return the settings that are checked even if another source overrides them."""
     entries = owned.java_option_properties(inventory, host, ("master", "worker", "shuffle", "history"))
     for variable in ("spark_defaults", "spark_daemon_properties", "spark_history_properties"):

@@ -86,7 +86,7 @@ def _state_store_location(inventory: Inventory, host: str) -> str:
 
 def check_unset_security_variables(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
     """Return a problem for each unset variable whose default would change the security of the deployed hosts."""
-    return [*_check_unset_cluster_secure(needs, facts), *_check_unset_protections(needs, facts)]
+    return [*_check_unset_cluster_secure(needs, facts), *_check_defaults_disable_security(needs, facts)]
 
 
 def _check_unset_cluster_secure(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
@@ -98,7 +98,7 @@ def _check_unset_cluster_secure(needs: NeedsByHost, facts: FactsByHost) -> Itera
         yield Problem(hosts, "cluster_secure", "not set", security.OPEN_CLUSTER, f"{fix}.")
 
 
-def _hosts_defining_deployed_security(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
+def _deployed_masters_or_workers(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
     """Return the hosts that determine the cluster's deployed settings. A worker that missed a switch only needs a restart."""
     deployed = [host for host, found in facts.items() if found["security"] and needs.get(host) and found["security"]["services"]]
     return [host for host in deployed if "master" in facts[host]["security"]["services"]] or deployed
@@ -108,12 +108,12 @@ def _hosts_deployed_without_security(needs: NeedsByHost, facts: FactsByHost) -> 
     # The units of a hand-built cluster can have the same names.
     return [
         host
-        for host in _hosts_defining_deployed_security(needs, facts)
+        for host in _deployed_masters_or_workers(needs, facts)
         if facts[host]["layout"]["has_spark"] and not facts[host]["security"]["secure"]
     ]
 
 
-def _check_unset_protections(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
+def _check_defaults_disable_security(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
     hosts: dict[str, list[str]] = {}
     for host, found in facts.items():
         if (state := found["security"]) and needs.get(host):
@@ -121,7 +121,7 @@ def _check_unset_protections(needs: NeedsByHost, facts: FactsByHost) -> list[Pro
             enabled = (state["secure"], state["users"], state["zookeeper_tls"])
             deployed = [name for name, is_on in zip(security.PROTECTIONS, enabled, strict=True) if is_on]
             # The certificates also cover an external ensemble, and configuration directories whose variables are missing too.
-            deployed += security.list_deployed_protections(state["certificates"])
+            deployed += security.deployed_security_variables(state["certificates"])
             if name := security.find_missing_security_variable(deployed, wanted["unset"], wanted["secure"]):
                 hosts.setdefault(name, []).append(host)
     problem = "The cluster was deployed with this setting on, and the default would turn it off."
@@ -130,7 +130,7 @@ def _check_unset_protections(needs: NeedsByHost, facts: FactsByHost) -> list[Pro
     ]
 
 
-def find_required_switch(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
+def find_change_needing_cluster_stop(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
     """Return the switch that the inventory requires, or None if the services can restart one at a time."""
     deployed = {host: found["security"] for host, found in facts.items() if found["security"] and needs.get(host)}
     servers = [host for host, state in deployed.items() if state["zookeeper_tls"] not in (None, needs[host]["security"]["zookeeper_tls"])]
@@ -142,7 +142,7 @@ def find_required_switch(needs: NeedsByHost, facts: FactsByHost) -> Switch | Non
         )
     # The jobs of an open cluster could read the masters' keys for ZooKeeper, so the servers restart with a new CA.
     replaces_ca = any(needs[host]["security"]["zookeeper_tls"] for host in deployed) and turns_security_on(needs, facts)
-    for host in _hosts_defining_deployed_security(needs, facts):
+    for host in _deployed_masters_or_workers(needs, facts):
         if change := _first_changed_setting(needs[host]["security"], deployed[host]):
             return Switch(*change, stops_zookeeper=bool(servers) or replaces_ca)
     if servers:
@@ -164,8 +164,8 @@ def may_enable_separate_users(switch: Switch | None, needs: NeedsByHost) -> bool
 
 def enables_separate_users(needs: NeedsByHost, facts: FactsByHost) -> bool:
     """Return whether the run turns separate users on, or finishes a switch that did. Until then, jobs could read the hosts' TLS keys."""
-    states = [facts[host]["security"] for host in _hosts_defining_deployed_security(needs, facts)]
-    return may_enable_separate_users(find_required_switch(needs, facts), needs) and any(
+    states = [facts[host]["security"] for host in _deployed_masters_or_workers(needs, facts)]
+    return may_enable_separate_users(find_change_needing_cluster_stop(needs, facts), needs) and any(
         state["separating"] or not state["users"] for state in states
     )
 
@@ -198,8 +198,8 @@ def check_switch_can_start(switch: Switch, needs: NeedsByHost, facts: FactsByHos
         problem = f"{switch.action} stops and reconfigures all hosts together, but {cause}."
         fix = "run ansible-playbook site.yml without --limit, --tags and --skip-tags. Repair or remove unreachable hosts first."
         return [Problem(tuple(run.absent), switch.variable, switch.value, problem, fix)]
-    warnings = [*_check_exposed_zookeeper_ca(needs, facts), *_check_old_ca_and_unowned_work(needs, facts)]
-    return [*_check_simultaneous_changes(switch, needs, facts), *_check_running_work(switch, facts, run.accepted), *warnings]
+    warnings = [*_check_exposed_zookeeper_ca(needs, facts), *_separate_users_switch_warnings(needs, facts)]
+    return [*_check_simultaneous_changes(switch, needs, facts), *_check_switch_kills_running_work(switch, facts, run.accepted), *warnings]
 
 
 def _check_exposed_zookeeper_ca(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
@@ -213,7 +213,7 @@ def _check_exposed_zookeeper_ca(needs: NeedsByHost, facts: FactsByHost) -> Itera
         yield Problem(hosts, "certificates_zookeeper_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
 
 
-def _check_old_ca_and_unowned_work(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+def _separate_users_switch_warnings(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Warn about a CA that turning separate users on does not replace, and about drivers that cannot start afterwards."""
     wanted = {host: needs[host]["security"] for host in facts if needs.get(host)} if enables_separate_users(needs, facts) else {}
     if hosts := tuple(host for host, one in wanted.items() if one["own_ca"] and facts[host]["security"]["secure"]):
@@ -245,7 +245,7 @@ def _check_simultaneous_changes(switch: Switch, needs: NeedsByHost, facts: Facts
         yield Problem(tuple(hosts), switch.variable, switch.value, f"{switch.action} cannot be combined with changing {change}.", fix)
 
 
-def _check_running_work(switch: Switch, facts: FactsByHost, accepted: bool) -> Iterator[Problem]:
+def _check_switch_kills_running_work(switch: Switch, facts: FactsByHost, accepted: bool) -> Iterator[Problem]:
     """Name the applications and drivers that stopping the workers would kill, or report that they are unknown."""
     leaders = applications.find_leaders(facts)
     drivers = [driver for leader in leaders for driver in leader["running_drivers"]]

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import (
+    non_default_sparkd_options,
     replace_keys_with_variables,
-    sparkd_options,
     variables_to_properties,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
@@ -21,7 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     NOT_SHOWN,
     Inventory,
     Problem,
-    correct_typo,
+    find_typo_correction,
     format_value,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import ZOO_CFG, variable_as_mapping
@@ -35,9 +35,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.
     keys_for_role,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.security_keys import USERS_FILE, WEB_KEY_FILE
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.sources import InvalidValue, Layer, validate_layers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.sources import InvalidValue, Layer, parse_config_layers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.util.master_names import select_masters
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.util.master_names import match_master_urls
 from ansible_collections.spark_ha.standalone.plugins.module_utils.variable_keys import SPARKD_OPTIONS
 
 GROUPS: tuple[tuple[Role, str], ...] = (("master", "spark_masters"), ("worker", "spark_workers"))
@@ -61,7 +61,7 @@ def check_daemon_settings(inventory: Inventory) -> list[Problem]:
         *_check_forget_masters_option(inventory),
         *(_check_settings_sparkd_rejects(inventory, hosts) if hosts else ()),
         *_check_rest_authentication(inventory, bool(hosts)),
-        *_check_secret_rotation(inventory, bool(hosts)),
+        *_check_secrets_can_rotate(inventory, bool(hosts)),
         *_check_cluster_secret(inventory, hosts),
     ]
     named = {problem.variable for problem in refused}
@@ -118,7 +118,7 @@ def _sparkd_config_layers(inventory: Inventory, host: str, role: Role) -> list[L
         if inventory.host_variable(host, variable) not in (None, "")
         for name, value in variables_to_properties(inventory.values[host], variable).items()
     }
-    own |= {name: (value, SPARKD_OPTIONS[name]) for name, value in sparkd_options(inventory.values[host], role).items()}
+    own |= {name: (value, SPARKD_OPTIONS[name]) for name, value in non_default_sparkd_options(inventory.values[host], role).items()}
     defaults = flatten_properties(variable_as_mapping(inventory, host, "spark_defaults"))
     return [*found, own, {name: (value, "spark_defaults") for name, value in defaults.items() if name.startswith("spark.")}]
 
@@ -132,7 +132,7 @@ def _check_settings_sparkd_rejects(inventory: Inventory, hosts: Iterable[str]) -
         for host in inventory.hosts_in_group(group):
             if host not in inside:
                 continue
-            judged = validate_layers(role, _sparkd_config_layers(inventory, host, role), {})
+            judged = parse_config_layers(role, _sparkd_config_layers(inventory, host, role), {})
             protecting |= {mistake.name for mistake in judged.unprotected}
             for mistake in (*judged.problems, *judged.unprotected):
                 if isinstance(mistake, InvalidValue) and mistake.name not in owned.KNOWN_AS:
@@ -158,7 +158,7 @@ def _check_unimplemented_settings(inventory: Inventory, hosts: Iterable[str]) ->
     found: dict[tuple[str, str, str, str], dict[str, None]] = {}
     for role, group in GROUPS:
         for host in inventory.hosts_in_group(group):
-            for ignored in validate_layers(role, _sparkd_config_layers(inventory, host, role), {}).missing if host in inside else ():
+            for ignored in parse_config_layers(role, _sparkd_config_layers(inventory, host, role), {}).missing if host in inside else ():
                 found.setdefault((ignored.name, ignored.text, ignored.source, ignored.allowed), {})[host] = None
     for (name, value, source, why), named in found.items():
         yield Problem(
@@ -178,7 +178,7 @@ def _suggest_setting_fix(inventory: Inventory, name: str, variable: str, allowed
         ours = VARIABLES.get(name, name.replace(".", "_"))
         if ours in inventory.specs:
             return f"set {ours} instead."
-        meant = correct_typo(name, BY_NAME)
+        meant = find_typo_correction(name, BY_NAME)
         return f"use {meant}, or remove the setting from {variable}." if meant else f"remove the setting from {variable}."
     if variable == "spark_defaults":
         return f"remove the setting from spark_defaults, which masters and workers also read{_apache_daemons_hint(inventory)}."
@@ -215,7 +215,7 @@ def _check_forget_masters_option(inventory: Inventory) -> Iterator[Problem]:
     for host in inventory.hosts_in_group("spark_masters"):
         url = f"spark://{inventory.host_variable(host, 'cluster_address')}:{inventory.host_variable(host, 'spark_master_port')}"
         for name in map(str, as_list(inventory.host_variable(host, "spark_forget_masters")) or ()):
-            if select_masters([url], name):
+            if match_master_urls([url], name):
                 problem = f"This is the address of {host}, which is in the group spark_masters."
                 fix = f"remove {host} from the group, or run without spark_forget_masters."
                 yield Problem((host,), "spark_forget_masters", name, problem, fix)
@@ -231,7 +231,7 @@ def _check_cluster_secret(inventory: Inventory, hosts: Iterable[str]) -> Iterato
             yield Problem(same, "sparkd_cluster_secret", NOT_SHOWN, problem, fix)
 
 
-def _check_secret_rotation(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
+def _check_secrets_can_rotate(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:
     """Reject sparkd_rotate for a secret that is set in the inventory. The inventory's value would override the newly generated secret."""
     found: dict[tuple[str, str], list[str]] = {}
     for host in inventory.spark_hosts():

@@ -16,14 +16,14 @@ def check_oidc_settings(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems with single sign-on."""
     masters = inventory.hosts_in_group("spark_masters")
     hosts = [host for host in masters if inventory.host_variable(host, ISSUER)]
-    yield from _check_secure_cluster(inventory, hosts)
+    yield from _check_oidc_needs_secure_cluster(inventory, hosts)
     yield from _check_audience(inventory, masters)
     yield from _check_name_claim(inventory, hosts)
     yield from _check_group_names(inventory, hosts)
-    yield from _check_ca_file(inventory, hosts)
+    yield from _check_ca_file_path(inventory, hosts)
 
 
-def _check_secure_cluster(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
+def _check_oidc_needs_secure_cluster(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
     open_hosts = [host for host in hosts if not as_bool(inventory.host_variable(host, "cluster_secure", False))]
     for value, same in inventory.group_hosts_by_value(ISSUER, open_hosts):
         fix = "set cluster_secure: true, or remove the variable."
@@ -59,7 +59,7 @@ def _check_group_names(inventory: Inventory, hosts: Sequence[str]) -> Iterator[P
                 yield Problem(same, variable, format_value("", value), "A group's name must not contain a comma.", fix)
 
 
-def _check_ca_file(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
+def _check_ca_file_path(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
     for value, same in inventory.group_hosts_by_value("spark_oidc_ca_file", hosts):
         if value and (not str(value).startswith("/") or str(value).startswith(("/tmp/", "/var/tmp/"))):  # noqa: S108
             fix = "use an absolute path outside /tmp and /var/tmp."

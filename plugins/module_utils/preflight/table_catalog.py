@@ -92,7 +92,7 @@ def _check_warehouse_has_catalog(inventory: Inventory, hosts: tuple[str, ...]) -
         "a missing Delta Lake table, such as an incremental dbt model, replaces all earlier rows of that table and reports success."
     )
     fix = f"set {URL_VARIABLE} as in {MANUAL}. If programs use tables only by their paths, set {URL_VARIABLE}: {NO_CATALOG}."
-    is_error = bool(servers) or any(connectors.has_delta(inventory.values[host]) for host in affected)
+    is_error = bool(servers) or any(connectors.has_delta_lake(inventory.values[host]) for host in affected)
     yield Problem(affected, URL_VARIABLE, "not set", problem, fix, warning=not is_error)
 
 
@@ -110,7 +110,7 @@ def _has_warehouse(inventory: Inventory, host: str) -> bool:
 
 def _has_persistent_catalog(inventory: Inventory, host: str) -> bool:
     properties = _host_spark_properties(inventory, host)
-    plugin_key = _SESSION_PLUGIN_KEY if connectors.has_delta(inventory.values[host]) else _CATALOG_PLUGIN_KEY
+    plugin_key = _SESSION_PLUGIN_KEY if connectors.has_delta_lake(inventory.values[host]) else _CATALOG_PLUGIN_KEY
     if any(plugin_key.fullmatch(key) and not name.endswith(_DELEGATING_PLUGINS) for key, name in properties.items()):
         return True
     if properties.get(settings.IMPLEMENTATION_KEY) != "hive":

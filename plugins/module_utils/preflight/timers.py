@@ -14,7 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import supports_backups
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedule_records import validate_schedule_name
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import is_heartbeat_url
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import is_valid_heartbeat_url
 
 
 def check_backup_timer(inventory: Inventory) -> Iterator[Problem]:
@@ -28,7 +28,7 @@ def check_backup_timer(inventory: Inventory) -> Iterator[Problem]:
 
 def check_heartbeat_urls(inventory: Inventory) -> Iterator[Problem]:
     """Reject a heartbeat URL that is malformed, or that no master would request."""
-    for variable, check_value in ((HEARTBEAT_URL, check_url), (SCHEDULE_HEARTBEATS, _check_schedule_heartbeat_urls)):
+    for variable, check_value in ((HEARTBEAT_URL, check_http_url_format), (SCHEDULE_HEARTBEATS, _check_schedule_heartbeat_urls)):
         configured = tuple(host for host in inventory.cluster_hosts() if inventory.host_variable(host, variable))
         masters = [host for host in configured if host in inventory.hosts_in_group("spark_masters")]
         if configured and not masters:
@@ -39,9 +39,9 @@ def check_heartbeat_urls(inventory: Inventory) -> Iterator[Problem]:
                 yield Problem(hosts, variable, NOT_SHOWN, problem, fix)
 
 
-def check_url(url: object, subject: str = "The value") -> Iterator[tuple[str, str]]:
+def check_http_url_format(url: object, subject: str = "The value") -> Iterator[tuple[str, str]]:
     """Yield the problem and the fix if a master cannot request a URL."""
-    if not is_heartbeat_url(str(url).strip()):
+    if not is_valid_heartbeat_url(str(url).strip()):
         problem = f"{subject} must be an http:// or https:// URL without spaces or non-ASCII characters."
         yield problem, "use the form https://HOST/PATH, and percent-encode other characters."
 
@@ -52,7 +52,7 @@ def _check_schedule_heartbeat_urls(urls: object) -> Iterator[tuple[str, str]]:
         yield "The value must map the names of schedules to URLs.", "use the form {nightly: https://HOST/PATH}."
         return
     for name, url in urls.items():
-        yield from check_url(url, f"The value of {name}")
+        yield from check_http_url_format(url, f"The value of {name}")
 
 
 def _check_heartbeat_support(inventory: Inventory, master: str) -> Iterator[tuple[str, str]]:

@@ -14,8 +14,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
     Inventory,
     Problem,
-    correct_typo,
     find_most_similar_name,
+    find_typo_correction,
     format_value,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.byte_sizes import is_memory_size
@@ -73,7 +73,7 @@ def check_values(inventory: Inventory) -> list[Problem]:
         *unused.check_variables_on_wrong_hosts(inventory),
         *_check_broken_templates(inventory),
         *_check_types_and_ranges(inventory),
-        *_check_cluster_wide_variables(inventory),
+        *_check_same_value_on_all_hosts(inventory),
     ]
 
 
@@ -89,7 +89,7 @@ def _check_unknown_variables(inventory: Inventory) -> Iterable[Problem]:
             if name not in inventory.specs and not name.startswith(option_values.DRILL_OVERRIDES) and name not in inventory.other_variables:
                 hosts_of.setdefault(name, []).append(host)
     for name, hosts in sorted(hosts_of.items()):
-        typo = correct_typo(name, inventory.specs)
+        typo = find_typo_correction(name, inventory.specs)
         value = inventory.given[hosts[0]][name]
         advice = f"did you mean {typo}?" if typo else unused.advice_for_unknown_variable(name, value, inventory.specs)
         if advice and name not in inventory.referenced:
@@ -119,12 +119,12 @@ def _check_types_and_ranges(inventory: Inventory) -> Iterable[Problem]:
     """Find values of the wrong type, out of range or not among the choices."""
     for name in inventory.specs:
         for value, hosts in inventory.group_hosts_by_value(name, inventory.cluster_hosts() or inventory.host_names):
-            trouble = check_value(name, value, inventory.specs[name])
+            trouble = find_variable_value_problem(name, value, inventory.specs[name])
             if trouble:
                 yield Problem(hosts, name, format_value(name, value), *trouble)
 
 
-def check_value(name: str, value: Any, spec: Mapping[str, Any]) -> tuple[str, str] | None:
+def find_variable_value_problem(name: str, value: Any, spec: Mapping[str, Any]) -> tuple[str, str] | None:
     """Return (problem, fix) if a value is invalid, otherwise None. The checks depend on the argument spec and the variable's name."""
     kind = spec.get("type", "str")
     if value is None:
@@ -203,7 +203,7 @@ def _format_default_value(spec: Mapping[str, Any]) -> str:
     return str(spec.get("default", "none"))
 
 
-def _check_cluster_wide_variables(inventory: Inventory) -> Iterable[Problem]:
+def _check_same_value_on_all_hosts(inventory: Inventory) -> Iterable[Problem]:
     """Find variables that must be the same everywhere and are not."""
     for name in CLUSTER_WIDE:
         found = inventory.group_hosts_by_value(name, inventory.cluster_hosts())

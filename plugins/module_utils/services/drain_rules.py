@@ -27,7 +27,7 @@ def has_only_supervised_work(found: Mapping[str, Any]) -> bool:
     return all(each.get("supervise") for each in (*found["executors"], *found["drivers"]))
 
 
-def describe_unapplied_request(found: Mapping[str, Any], state: str) -> str:
+def describe_unapplied_drain_request(found: Mapping[str, Any], state: str) -> str:
     """Return an error if a worker is not in the state that a request to drain or resume asked for, otherwise an empty string."""
     if state not in ("out", "back") or (found["drained"] if state == "out" else found["state"] == "ALIVE"):
         return ""

@@ -52,7 +52,7 @@ class Start:
     current: str = ""
 
 
-def log_lines_for_start(journal: str, start: Start) -> Iterator[str]:
+def log_lines_of_unit_start(journal: str, start: Start) -> Iterator[str]:
     """Yield the log lines that belong to the given start of a unit. `journal` is the output of ``journalctl -o json``."""
     for entry in _parse_journal_entries(journal):
         if entry.invocation == start.current or (entry.time_s >= start.since and entry.invocation != start.previous):

@@ -13,7 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excer
     build_log_excerpt,
     find_secrets_in_config,
     last_failure_lines,
-    log_lines_for_start,
+    log_lines_of_unit_start,
 )
 
 MAX_ENTRIES = 2000
@@ -33,7 +33,7 @@ def read_configured_secrets(directories: Iterable[str]) -> set[str]:
 
 def read_startup_log_excerpt(unit: str, start: Start, secret_directories: Iterable[str]) -> list[str]:
     """Return the relevant journal lines of one start, or no lines if the journal cannot be read."""
-    return list(build_log_excerpt(log_lines_for_start(_run_journalctl(unit), start), read_configured_secrets(secret_directories)))
+    return list(build_log_excerpt(log_lines_of_unit_start(_run_journalctl(unit), start), read_configured_secrets(secret_directories)))
 
 
 def read_last_error(unit: str, secret_directories: Iterable[str]) -> str:

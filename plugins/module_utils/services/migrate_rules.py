@@ -90,7 +90,7 @@ class Gap:
     workers_back_s: float | None
 
 
-def measure_leaderless_time(history: History, workers: int) -> Gap:
+def measure_longest_leader_gap(history: History, workers: int) -> Gap:
     """Return the longest time without a leader, and the time until all workers had registered again.
 
     `history` has periodic status samples of the masters. A gap is measured from the start of one ALIVE sample to the end of the next, so

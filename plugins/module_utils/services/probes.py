@@ -20,7 +20,7 @@ GROUPS = {service.main_unit: service.group for service in service_definitions.SE
 Survey = Mapping[str, Mapping[str, Mapping[str, Any]]]
 
 
-def member_from_probe(host: str, state: Mapping[str, Any], wanted: bool, retain: bool = False) -> Member:
+def to_service_member(host: str, state: Mapping[str, Any], wanted: bool, retain: bool = False) -> Member:
     """Return the Member for a probed unit. retain: keep the unit although the inventory does not assign it to the host."""
     return Member(
         host=host,
@@ -42,7 +42,7 @@ def member_from_probe(host: str, state: Mapping[str, Any], wanted: bool, retain:
     )
 
 
-def detect_daemon_switch(survey: Survey, wanted: str) -> dict[str, Any]:
+def detect_implementation_switch(survey: Survey, wanted: str) -> dict[str, Any]:
     """Return whether a switch between sparkd and Apache's daemons is required.
 
     "needed" is true if daemons of the unwanted implementation are running. "guarded" is true if stopping them could lose applications or
@@ -55,14 +55,14 @@ def detect_daemon_switch(survey: Survey, wanted: str) -> dict[str, Any]:
     return {"needed": other in masters | workers, "guarded": other in masters or wanted not in masters, "other": other}
 
 
-def temporary_groups_by_host(survey: Survey, groups: Mapping[str, Any], daemons: str) -> dict[str, list[str]]:
+def temporary_ansible_groups_by_host(survey: Survey, groups: Mapping[str, Any], daemons: str) -> dict[str, list[str]]:
     """Return the temporary Ansible groups to add each host to.
 
     A host may still have a service that the inventory no longer assigns to it. The group former_GROUP includes such a host in the
     service's play, which then removes the service.
     """
     members = {group: set(groups.get(group, ())) for group in GROUPS.values()}
-    switching = ["switching_daemons"] if detect_daemon_switch(survey, daemons)["needed"] else []
+    switching = ["switching_daemons"] if detect_implementation_switch(survey, daemons)["needed"] else []
     found = {}
     for host, units in survey.items():
         former = {f"former_{group}" for unit, group in GROUPS.items() if units[unit]["managed"] and host not in members[group]}

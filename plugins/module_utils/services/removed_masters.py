@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable
 from typing import TypedDict
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.util.master_names import select_masters
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.util.master_names import match_master_urls
 
 
 class RemovedMasters(TypedDict):
@@ -23,10 +23,10 @@ def find_removed_masters(record: bytes, endpoints: Iterable[str], requested: Ite
     except (ValueError, TypeError, KeyError):
         removed = set()
     for endpoint in endpoints:
-        removed -= select_masters(removed, endpoint)
+        removed -= match_master_urls(removed, endpoint)
     forget: set[str] = set()
     for name in requested:
-        forget |= select_masters(removed, str(name))
+        forget |= match_master_urls(removed, str(name))
     return RemovedMasters(forget=_urls_to_endpoints(forget), keep=_urls_to_endpoints(removed - forget))
 
 

@@ -46,7 +46,7 @@ def describe_master_outage_risk(host: str, status: str, peers: Mapping[str, str]
     return ""
 
 
-def latch_problem(election: Mapping[str, Any], local: bool) -> str:
+def standby_election_problem(election: Mapping[str, Any], local: bool) -> str:
     """Return why an Apache standby is not in the election, or "". election: the output of `latchkeeper status --json`.
 
     A latch does not name its master, and a host records only the latch of its `local` master. Other standbys are therefore only counted.

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from http import HTTPStatus
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.safety import latch_problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.safety import standby_election_problem
 
 #: The latchkeeper's own ZooKeeper timeouts are much shorter than this limit.
 LATCHKEEPER_TIMEOUT_S = 30.0
@@ -30,7 +30,7 @@ def find_takeover_problem(endpoint: str, timeout_s: float, latchkeeper: Sequence
         return ""
     try:
         done = subprocess.run([*latchkeeper, "status", "--json"], capture_output=True, timeout=LATCHKEEPER_TIMEOUT_S, check=False)
-        return latch_problem(json.loads(done.stdout), local)
+        return standby_election_problem(json.loads(done.stdout), local)
     except subprocess.TimeoutExpired:
         return f"the latchkeeper did not list the latches within {LATCHKEEPER_TIMEOUT_S:g} s"
     except (OSError, ValueError):

@@ -172,10 +172,10 @@ def describe_address_change(name: str, now: Collection[str], bound: Collection[s
     ``now`` has the name's addresses, and ``bound`` has the listening addresses. Wildcard and loopback addresses are ignored.
     """
 
-    def external_addresses(addresses: Collection[str]) -> set[str]:
+    def specific_non_loopback_addresses(addresses: Collection[str]) -> set[str]:
         return {text for text in addresses if not ((ip := ipaddress.ip_address(text)).is_unspecified or ip.is_loopback)}
 
-    own, wanted = external_addresses(bound), external_addresses(now)
+    own, wanted = specific_non_loopback_addresses(bound), specific_non_loopback_addresses(now)
     if not own or not wanted or own & wanted:
         return ""
     return f"it listens on {', '.join(sorted(own))}, but {name} now resolves to {', '.join(sorted(wanted))}"

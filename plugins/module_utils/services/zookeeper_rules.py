@@ -2,7 +2,7 @@
 
 The role `zookeeper` uses these rules through the filters in plugins/filter/zookeeper.py. For example:
 
-    judge({"h1": {"state": "leader", "synced_followers": 2, ...}, "h2": {"state": "follower"}, "h3": {"state": "down", "why": "..."}})
+    evaluate_ensemble_health({"h1": {"state": "leader", "synced_followers": 2, ...}, "h2": {"state": "follower"}, "h3": {"state": "down"}})
     -> {"quorum": True, "leader": "h1", "followers": ["h2"], "lost": ["h3"], "synced": 2, "healthy": False, "why": "h1 leads, but ..."}
 
 The states are the results of the module zookeeper_health. The caller may omit the state of an unreachable server only if `members`
@@ -135,14 +135,14 @@ def plan_membership_change(servers: Mapping[int, str], members: Mapping[str, Map
 
     Raises RuleError if the change could overwrite or abandon data.
     """
-    _reject_abandoned_data(members)
+    _reject_unsafe_directory_changes(members)
     old = [host for host, seen in members.items() if seen.get("has_data")]
     fresh = [host for host in members if host not in old]
     if not old:
         return {"switch": False, "old": [], "first": fresh, "rest": [], "why": "a new ensemble"}
     _reject_non_member_servers(old, members)
     first = fresh[: max(0, _majority_size(len(servers)) - len(old))]
-    switch = any(_needs_joint_restart(members[host], servers) for host in old)
+    switch = any(_runs_with_outdated_membership(members[host], servers) for host in old)
     former_servers = _previous_server_entries(old, members)
     missing = _unreached_servers(former_servers, servers, members)
     if missing and (first or (switch and len(old) < _majority_size(len(former_servers)))):
@@ -158,7 +158,7 @@ def _majority_size(size: int) -> int:
     return size // 2 + 1
 
 
-def _reject_abandoned_data(members: Mapping[str, Mapping[str, Any]]) -> None:
+def _reject_unsafe_directory_changes(members: Mapping[str, Mapping[str, Any]]) -> None:
     """Raise RuleError if a member's data is still in a previous directory, or if its transaction logs cannot move."""
     for host, seen in members.items():
         if seen.get("old_data_dir"):
@@ -191,7 +191,7 @@ def _reject_non_member_servers(old: Sequence[str], members: Mapping[str, Mapping
         )
 
 
-def _needs_joint_restart(member: Mapping[str, Any], servers: Mapping[int, str]) -> bool:
+def _runs_with_outdated_membership(member: Mapping[str, Any], servers: Mapping[int, str]) -> bool:
     """Return whether a running server has an outdated server list, or an outdated address that restarted servers could not reach."""
     return bool(member.get("running") and (member.get("moved") or _server_entries_by_id(member) != dict(servers)))
 
@@ -254,7 +254,7 @@ class _Ensemble:
         return [host for host, result in self.states.items() if result.get("state") not in SERVING]
 
     @property
-    def unreplicated_hosts(self) -> list[str]:
+    def unexpectedly_standalone_hosts(self) -> list[str]:
         """The hosts that run standalone although the ensemble has other members."""
         return self.hosts_in_states("standalone") if self.member_count > 1 else []
 
@@ -264,14 +264,18 @@ class _Ensemble:
 
     @property
     def has_quorum(self) -> bool:
-        return bool(self.sole_leader) and 1 + len(self.follower_hosts) >= _majority_size(self.member_count) and not self.unreplicated_hosts
+        return (
+            bool(self.sole_leader)
+            and 1 + len(self.follower_hosts) >= _majority_size(self.member_count)
+            and not self.unexpectedly_standalone_hosts
+        )
 
     def describe_problem(self) -> str:
         """Return the most serious problem, or an empty string."""
         if not self.states:
             return "the ensemble has no members"
-        if self.unreplicated_hosts:
-            names = format_name_list(self.unreplicated_hosts)
+        if self.unexpectedly_standalone_hosts:
+            names = format_name_list(self.unexpectedly_standalone_hosts)
             return f"{names} runs standalone, although the ensemble has {self.member_count} members, so its data is not replicated"
         if len(self.leader_hosts) > 1:
             return f"{format_name_list(self.leader_hosts)} are all leaders, so the servers form separate ensembles"

@@ -56,7 +56,7 @@ class Ensemble:
 def build_managed_ensemble(view: ClusterView) -> Ensemble | None:
     """Return the inventory's ensemble, or None if there is none or --limit excludes one of its servers."""
     members = view.hosts_in_group(ZOOKEEPER)
-    if not members or not view.includes_entire_group(ZOOKEEPER):
+    if not members or not view.is_entire_group_within_limit(ZOOKEEPER):
         return None
     return Ensemble(
         states={host.name: describe_server_state(host) for host in members},

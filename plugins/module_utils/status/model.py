@@ -100,20 +100,20 @@ class ClusterView:
     firewall_fix: str = ""
 
     @cached_property
-    def evaluated_hosts(self) -> list[Host]:
+    def hosts_within_limit(self) -> list[Host]:
         """The hosts to evaluate, which are all hosts that --limit does not exclude."""
         return [host for host in self.inventory if host.asked]
 
     @cached_property
     def probe_results(self) -> dict[str, Mapping[str, Any]]:
         """The probe result of each reachable host, by name."""
-        return {host.name: host.probe for host in self.evaluated_hosts if host.probe}
+        return {host.name: host.probe for host in self.hosts_within_limit if host.probe}
 
     def hosts_in_group(self, group: str) -> list[Host]:
         """Return the hosts to evaluate in an inventory group."""
-        return [host for host in self.evaluated_hosts if group in host.groups]
+        return [host for host in self.hosts_within_limit if group in host.groups]
 
-    def includes_entire_group(self, group: str) -> bool:
+    def is_entire_group_within_limit(self, group: str) -> bool:
         """Return whether --limit excludes no host of an inventory group."""
         return all(host.asked for host in self.inventory if group in host.groups)
 
@@ -157,7 +157,7 @@ class ClusterView:
             return []
         versions = {
             host.name: host.probe_section("secret_versions")[secret]
-            for host in self.evaluated_hosts
+            for host in self.hosts_within_limit
             if secret in host.probe_section("secret_versions")
         }
         newest = max(versions.values(), default=0)

@@ -31,7 +31,7 @@ PORTS = {
 }
 
 
-def select_groups_to_resolve(groups: Collection[str]) -> list[str]:
+def select_groups_for_name_lookups(groups: Collection[str]) -> list[str]:
     """Return the groups whose names a host in ``groups`` checks."""
     if MASTER in groups:
         return [WORKER, ZOOKEEPER, MASTER]
@@ -67,7 +67,7 @@ def _build_host_facts(view: ClusterView, host: Host, other_hosts_groups: set[str
         needs_own_name=bool(other_hosts_groups) and (bool(listeners) or WORKER in host.groups),
         addresses=network["addresses"],
         listeners=list(listeners.values()),
-        may_use_nat=_may_use_nat(host, name, lookups.get(name.lower()), listeners),
+        may_use_nat=_can_run_behind_nat(host, name, lookups.get(name.lower()), listeners),
         planned_address=_find_planned_address(host, name),
         ssh_address=host.ssh_address,
     )
@@ -92,7 +92,7 @@ def _find_planned_address(host: Host, name: str) -> str:
     return host.cluster_ip or (host.ssh_address if host.ssh_address in network["addresses"] else "")
 
 
-def _may_use_nat(host: Host, name: str, own_lookup: Lookup | None, listeners: Mapping[str, Listener]) -> bool:
+def _can_run_behind_nat(host: Host, name: str, own_lookup: Lookup | None, listeners: Mapping[str, Listener]) -> bool:
     """Return whether a host's services can work although the host lacks the address of its own name."""
     # Masters and workers bind to the name. ZooKeeper can listen on all addresses instead.
     if host.groups & {MASTER, WORKER} and not host.probe_section("network").get("can_bind", True):

@@ -31,7 +31,7 @@ def probe_names_and_listeners(own_name: str, peers: Sequence[str], timeout_s: fl
     own_name = own_name.lower()
     ports = {own_name: 0} | {name: port for name, port in ports.items() if name != own_name}
     names = tcp_probe.look_up_in_parallel(
-        lambda name: resolve_and_test_name(name, ports[name], deployed.get(name, ()), timeout_s), ports, 2 * timeout_s
+        lambda name: resolve_name_and_probe_port(name, ports[name], deployed.get(name, ()), timeout_s), ports, 2 * timeout_s
     )
     own_lookup = names[own_name]
     return {
@@ -43,7 +43,7 @@ def probe_names_and_listeners(own_name: str, peers: Sequence[str], timeout_s: fl
     }
 
 
-def resolve_and_test_name(name: str, port: int, deployed: Sequence[str], timeout_s: float) -> dict[str, Any]:
+def resolve_name_and_probe_port(name: str, port: int, deployed: Sequence[str], timeout_s: float) -> dict[str, Any]:
     """Return a name's addresses in the order of use, and whether ``port`` accepts connections at the first address.
 
     `deployed` has the addresses that site.yml wrote to /etc/hosts for this name. A connection is attempted only if the name resolves to

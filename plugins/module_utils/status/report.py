@@ -42,7 +42,7 @@ def build_report(view: ClusterView, findings: Findings) -> dict[str, Any]:
         "driver_count": view.leader_state.get("driver_count", len(view.leader_state.get("drivers", []))),
         "workers": _count_workers(view),
         "ensemble": _build_ensemble_entry(view),
-        "hosts": [_build_host_entry(view, host) for host in view.evaluated_hosts],
+        "hosts": [_build_host_entry(view, host) for host in view.hosts_within_limit],
         "left_out": [host.name for host in view.inventory if not host.asked],
         "problems": [problem.to_json() for problem in findings.problems],
         "notes": findings.notes,
@@ -78,7 +78,7 @@ def _count_workers(view: ClusterView) -> dict[str, Any]:
         elif "id" not in worker or (view.leader and worker["id"] not in view.alive_workers):
             missing.append(host.name)
     # The leader's count would include the workers that --limit excludes.
-    alive = len(view.alive_workers) if view.includes_entire_group(WORKER) else len(hosts) - len(missing) - len(drained)
+    alive = len(view.alive_workers) if view.is_entire_group_within_limit(WORKER) else len(hosts) - len(missing) - len(drained)
     return {"expected": len(hosts), "alive": alive, "missing": missing, "drained": drained}
 
 

@@ -18,7 +18,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import put_causes_first
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import sort_and_drop_explained_symptoms
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks import (
     auxiliary,
@@ -68,17 +68,17 @@ RULES: tuple[Rule, ...] = (
     deployment.check_daemon_implementations,
     deployment.check_units_start_at_boot,
     deployment.check_last_verification,
-    deployment.check_deployment_records,
+    deployment.check_hosts_missed_changes,
     deployment.check_python_and_java_versions,
     deployment.check_extra_pythons,
-    deployment.check_replaced_java,
+    deployment.check_services_on_replaced_java,
     protection.check_outdated_secrets,
     protection.check_hosts_trust_same_cas,
     protection.check_missing_security_variable,
     deployment.check_class_archives,
     hosts.check_disks,
     deployment.check_pending_restarts,
-    masters.check_last_backup,
+    masters.check_overdue_backups,
     masters.check_leader_suspensions,
 )
 
@@ -98,7 +98,7 @@ def evaluate_health(
     findings = Findings()
     for rule in _select_applicable_rules(view):
         rule(view, findings)
-    findings = Findings(put_causes_first(findings.problems), sorted(findings.notes), sorted(findings.warnings))
+    findings = Findings(sort_and_drop_explained_symptoms(findings.problems), sorted(findings.notes), sorted(findings.warnings))
     if protection.is_open_without_explicit_setting(view):  # The report must not show the URLs and the login of a secure cluster.
         view = replace(view, cluster=replace(cluster, secure=False))
     return build_report(view, findings)

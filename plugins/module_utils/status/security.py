@@ -27,7 +27,7 @@ SERVICES = {
 }
 
 
-def list_deployed_protections(installed: Collection[Mapping[str, Any]]) -> list[str]:
+def deployed_security_variables(installed: Collection[Mapping[str, Any]]) -> list[str]:
     """Return the variables that were true when a host got these certificates."""
     return [name for name, file in PROTECTIONS.items() if any(certificate["path"].endswith(f"/{file}") for certificate in installed)]
 

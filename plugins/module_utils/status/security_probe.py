@@ -94,7 +94,7 @@ def _create_unverified_tls_context() -> ssl.SSLContext:
     return context
 
 
-def probe_http_protection(address: str, port: int, path: str, timeout_s: float) -> str:
+def probe_http_tls_and_auth(address: str, port: int, path: str, timeout_s: float) -> str:
     """Send a request without credentials. Return UNENCRYPTED, UNAUTHENTICATED, or "" if the service rejects it or is down."""
     try:
         response = pages.send_get_request(
@@ -132,7 +132,7 @@ def find_unprotected_services(address: str, ports: Mapping[str, Any], timeout_s:
     def probe_service_protection(service: str, port: int) -> dict[str, Any]:
         if service == "zookeeper":
             return {"service": service, "port": port, "exposure": probe_zookeeper_encryption(address, port, timeout_s)}
-        return {"service": service, "port": port, "exposure": probe_http_protection(address, port, PATHS[service], timeout_s)}
+        return {"service": service, "port": port, "exposure": probe_http_tls_and_auth(address, port, PATHS[service], timeout_s)}
 
     with ThreadPoolExecutor(max_workers=len(PATHS) + 1) as pool:
         results = [pool.submit(probe_service_protection, service, int(port)) for service, port in ports.items() if int(port)]

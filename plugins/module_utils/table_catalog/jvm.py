@@ -46,7 +46,7 @@ class Jvm:
 
 
 @contextlib.contextmanager
-def run_jvm(command: Sequence[str], spark_home: str, user: str, environment: Mapping[str, str]) -> Iterator[Jvm]:
+def open_jvm_gateway(command: Sequence[str], spark_home: str, user: str, environment: Mapping[str, str]) -> Iterator[Jvm]:
     """Run a command whose main class is MAIN_CLASS. Raises JvmError, also for a Java exception in the block."""
     sys.path += map(str, Path(spark_home).glob("python/lib/py4j-*.zip"))
     gateways = importlib.import_module("py4j.java_gateway")
@@ -67,7 +67,7 @@ def run_jvm(command: Sequence[str], spark_home: str, user: str, environment: Map
             watchdog = threading.Timer(TIMEOUT_S, process.kill)
             watchdog.start()
             try:
-                port, token = _read_address(process.stdout or ())
+                port, token = _read_gateway_port_and_token(process.stdout or ())
                 gateway = gateways.JavaGateway(gateway_parameters=gateways.GatewayParameters(port=port, auth_token=token))
                 jvm = Jvm(gateway.jvm, directory, protocol)
                 with contextlib.closing(gateway), jvm.convert_java_errors(JvmError):
@@ -81,7 +81,7 @@ def run_jvm(command: Sequence[str], spark_home: str, user: str, environment: Map
                 watchdog.cancel()
 
 
-def _read_address(output: IO[str] | Sequence[str]) -> tuple[int, str]:
+def _read_gateway_port_and_token(output: IO[str] | Sequence[str]) -> tuple[int, str]:
     """Return the server's port and token. The lines before them come from spark-env.sh or from Java's options. Raises EOFError."""
     lines = (line.strip() for line in output)
     for line in lines:

@@ -56,7 +56,7 @@ class Contents:
 def open_jdbc_connection(spark: Installation, database: Database, password: str) -> Iterator[Any]:
     """Yield a connection of the JDBC driver that jobs use. This needs no configuration file. Raises JvmError."""
     class_path = f"{spark.spark_home}/extra-jars/*:{spark.spark_home}/jars/*"
-    with jvm.run_jvm([spark.java, "-cp", class_path, jvm.MAIN_CLASS], spark.spark_home, spark.user, {}) as java:
+    with jvm.open_jvm_gateway([spark.java, "-cp", class_path, jvm.MAIN_CLASS], spark.spark_home, spark.user, {}) as java:
         properties = java.classes.java.util.Properties()
         properties.setProperty("user", database.user)
         properties.setProperty("password", password)
@@ -140,7 +140,7 @@ def prepare_catalog_schema(spark: Installation, warehouse: str) -> Contents:
     command += ["--class", jvm.MAIN_CLASS, "spark-internal"]
     environment = {"SPARK_HOME": spark.spark_home, "SPARK_CONF_DIR": spark.conf_dir}
     try:
-        with jvm.run_jvm(command, spark.spark_home, spark.user, environment) as java:
+        with jvm.open_jvm_gateway(command, spark.spark_home, spark.user, environment) as java:
             session = java.classes.org.apache.spark.sql.SparkSession.builder().getOrCreate()
             for statement in _SETUP_STATEMENTS:
                 session.sql(statement.format(database=_SETUP_DATABASE, directory=java.directory))

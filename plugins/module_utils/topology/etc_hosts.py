@@ -23,7 +23,7 @@ class Entry:
     names: tuple[str, ...]
 
 
-def entries_from_peers(peers: Iterable[Mapping[str, Any]], me: str, system_names: Iterable[str]) -> tuple[list[Entry], list[str]]:
+def build_entries_and_own_names(peers: Iterable[Mapping[str, Any]], me: str, system_names: Iterable[str]) -> tuple[list[Entry], list[str]]:
     """Return the entries and the own names of the host ``me``.
 
     The host's own line also gets its system host name, which must resolve to the cluster address instead of loopback.
@@ -75,7 +75,7 @@ def names_on_own_line(text: str, peer: Mapping[str, Any], system_names: Iterable
 
     ``text`` is the content of that file.
     """
-    _, block = split_managed_block(render_hosts_file(text, *entries_from_peers([peer], peer["host"], system_names)))
+    _, block = split_managed_block(render_hosts_file(text, *build_entries_and_own_names([peer], peer["host"], system_names)))
     return [name for line in block for name in _host_names_on_line(line)]
 
 

@@ -44,7 +44,7 @@ def accepts_client_key(server: Peer, client: Peer) -> bool:
     return server.exposed or not client.exposed
 
 
-def mark_shared_keys_exposed(peers: Sequence[Peer], authorized: str = "") -> list[Peer]:
+def mark_peers_sharing_exposed_key(peers: Sequence[Peer], authorized: str = "") -> list[Peer]:
     """Also mark each peer as exposed that has the key of an exposed peer.
 
     Such hosts usually share the home directory, so they must all write the same authorized_keys, and jobs can change that file.
@@ -56,7 +56,7 @@ def mark_shared_keys_exposed(peers: Sequence[Peer], authorized: str = "") -> lis
     return [replace(peer, exposed=True) if keys[peer.host] in exposed_keys else peer for peer in peers]
 
 
-def accepted_peers(peers: Sequence[Peer], me: str) -> list[Peer]:
+def peers_with_accepted_keys(peers: Sequence[Peer], me: str) -> list[Peer]:
     """Return the peers whose keys the host ``me`` accepts."""
     own = next(peer for peer in peers if peer.host == me)
     return [peer for peer in peers if accepts_client_key(own, peer)]

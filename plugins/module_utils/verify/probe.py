@@ -207,7 +207,9 @@ class Verification:
         if not self.found.problems:
             self._check_user_login_shell(spark, spark, service)
         warehouse = (
-            [request.warehouse] if request.warehouse and self._check_warehouse(spark) and self._check_user_can_create_tables(spark) else []
+            [request.warehouse]
+            if request.warehouse and self._verify_warehouse_is_usable(spark) and self._check_user_can_create_tables(spark)
+            else []
         )
         if request.worker_unit:
             directories = rules.worker_directories([*request.directories, *warehouse], environment, self.defaults)
@@ -252,7 +254,7 @@ class Verification:
         environment = self._load_spark_environment(user, rules.parse_etc_environment(read_text_or_empty(Path(PAM_ENVIRONMENT))), login=True)
         if environment is None:
             return
-        directory, hidden = _resolve_if_absolute(environment.get("SPARK_CONF_DIR", "")), False
+        directory, hidden = _realpath_if_absolute(environment.get("SPARK_CONF_DIR", "")), False
         directory = directory if rules.is_within_directory(directory, service.conf_dir) else service.conf_dir
         for path in (Path(directory, name) for name in CONFIGURATION):
             if (directory != service.conf_dir and not path.exists()) or not self._run_as_user(user, ["head", "-c0", str(path)], {})[1]:
@@ -264,7 +266,7 @@ class Verification:
                 return
         # `hidden` means that this user cannot read spark-env.sh and so does not get the configured Python. Skip the PySpark test then.
         login = self._probe_spark_java_and_python(user, environment, "" if hidden else IMPORT_PYSPARK)
-        found = rules.compare_login_with_services(user.name, login, service, self.request.java_versions)
+        found = rules.compare_login_shell_with_services(user.name, login, service, self.request.java_versions)
         self.found.problems += found.problems
         self.found.warnings += found.warnings
 
@@ -284,7 +286,7 @@ class Verification:
 
         This runs `java -version`, and runs ``python_code`` with the Python that a PySpark driver would use.
         """
-        home = _resolve_if_absolute(environment.get("SPARK_HOME", ""))
+        home = _realpath_if_absolute(environment.get("SPARK_HOME", ""))
         java = f"{environment['JAVA_HOME']}/bin/java" if environment.get("JAVA_HOME") else "java"
         java_output, java_error = self._run_as_user(user, ["bash", "-c", 'exec "$0" -version 2>&1', java], environment)
         python = self.defaults.get("spark.pyspark.python") or environment.get("PYSPARK_PYTHON") or "python3"
@@ -300,10 +302,10 @@ class Verification:
         output, python_error = self._run_as_user(user, [python, "-c", python_code], variables) if python_code else ("", "")
         version, _, pyspark = output.partition(MARKER)[2].strip().partition("\n")
         return Session(
-            submit=_resolve_if_absolute(environment.get("SPARK_HA_SUBMIT", "")),
+            submit=_realpath_if_absolute(environment.get("SPARK_HA_SUBMIT", "")),
             spark_home=home,
-            conf_dir=_resolve_if_absolute(environment.get("SPARK_CONF_DIR") or f"{home}/conf"),
-            java=_resolve_if_absolute(java),
+            conf_dir=_realpath_if_absolute(environment.get("SPARK_CONF_DIR") or f"{home}/conf"),
+            java=_realpath_if_absolute(java),
             java_major=rules.parse_java_major_version(java_output),
             java_error=java_error and (self._masked_output_tail(java_output) or java_error),
             python=python,
@@ -312,7 +314,7 @@ class Verification:
             pyspark=pyspark.rpartition("\n")[2],
         )
 
-    def _check_warehouse(self, spark: Account) -> bool:
+    def _verify_warehouse_is_usable(self, spark: Account) -> bool:
         """Return whether the warehouse is shared and open to spark_user. Without a worker or a Connect server, a failure is a warning."""
         request = self.request
         has_service = bool(request.worker_unit or request.connect_unit)
@@ -383,7 +385,7 @@ class Verification:
             self.complete, root = False, ""
         for directory in directories:
             # Resolve the path first. Below /proc/PID/root, an absolute symlink would lead back to the host's root, outside the sandbox.
-            if error := self._run_as_user(user, ["bash", "-c", WRITE, "bash", root + _resolve_if_absolute(directory)], {})[1]:
+            if error := self._run_as_user(user, ["bash", "-c", WRITE, "bash", root + _realpath_if_absolute(directory)], {})[1]:
                 self.found.problems.append(
                     f"The {service} cannot write to {directory}: {error.rpartition(': ')[2]}. Check the directory's permissions, mount "
                     f"and free space, and the sandbox settings in: systemctl cat {unit}"
@@ -460,5 +462,5 @@ def _spark_python_path(home: str) -> str:
     return ":".join([f"{home}/python", *map(str, Path(home, "python/lib").glob("py4j-*.zip"))])
 
 
-def _resolve_if_absolute(path: str) -> str:
+def _realpath_if_absolute(path: str) -> str:
     return os.path.realpath(path) if path.startswith("/") else path

@@ -71,12 +71,12 @@ def worker_directories(configured: Collection[str], environment: Mapping[str, st
     return list(dict.fromkeys(path for path in paths if path.startswith("/") and "${" not in path))
 
 
-def compare_login_with_services(user: str, login: Session, service: Session, java_versions: Collection[int]) -> Findings:
+def compare_login_shell_with_services(user: str, login: Session, service: Session, java_versions: Collection[int]) -> Findings:
     """Compare a user's login shell with the services' environment. A different but working Java or Python is only a warning."""
     found = Findings()
     where = f"In a login shell of {user},"
 
-    def setting_search_advice(variable: str) -> str:
+    def advice_to_find_override(variable: str) -> str:
         return f"Remove the other setting. To find it, run: grep -rs {variable} /etc/{{environment,profile,bash}}* ~{user}/.*{{rc,profile}}"
 
     if not login.submit:
@@ -84,7 +84,7 @@ def compare_login_with_services(user: str, login: Session, service: Session, jav
         return found
     if login.spark_home != service.spark_home:
         found.problems.append(
-            f"{where} spark-submit starts {login.spark_home} instead of {service.spark_home}. {setting_search_advice('SPARK_HOME')}"
+            f"{where} spark-submit starts {login.spark_home} instead of {service.spark_home}. {advice_to_find_override('SPARK_HOME')}"
         )
         return found
     if login.submit != service.submit:
@@ -92,10 +92,10 @@ def compare_login_with_services(user: str, login: Session, service: Session, jav
     # A subdirectory is accepted too. Users who may not read secrets use a copy of the configuration in a subdirectory.
     if not is_within_directory(login.conf_dir, service.conf_dir):
         found.problems.append(
-            f"{where} Spark reads {login.conf_dir} instead of {service.conf_dir}. {setting_search_advice('SPARK_CONF_DIR')}"
+            f"{where} Spark reads {login.conf_dir} instead of {service.conf_dir}. {advice_to_find_override('SPARK_CONF_DIR')}"
         )
         return found
-    java_fix = "Correct java_home, or the permissions of that Java." if login.java == service.java else setting_search_advice("JAVA_HOME")
+    java_fix = "Correct java_home, or the permissions of that Java." if login.java == service.java else advice_to_find_override("JAVA_HOME")
     if login.java_error:
         found.problems.append(f"{where} Spark's Java {login.java} does not run: {login.java_error}. {java_fix}")
     elif login.java_major != service.java_major:
@@ -104,7 +104,7 @@ def compare_login_with_services(user: str, login: Session, service: Session, jav
     python_fix = (
         "Set spark_python to a Python that this Spark supports."
         if login.python == service.python
-        else setting_search_advice("PYSPARK_PYTHON")
+        else advice_to_find_override("PYSPARK_PYTHON")
     )
     if login.python_error:
         found.problems.append(f"{where} {login.python} cannot import pyspark: {login.python_error}. {python_fix}")

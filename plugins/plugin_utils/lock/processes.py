@@ -70,7 +70,7 @@ def is_holder_running(holder: Holder) -> bool:
     return True
 
 
-def classify_lock_holder(run: Holder, other: Holder) -> Relation:
+def lock_holder_process_relation(run: Holder, other: Holder) -> Relation:
     """Return whether the playbook process of the lock holder `other` has exited, is an ancestor of `run`, or is unrelated.
 
     A holder on another controller is always unrelated.
@@ -105,7 +105,7 @@ def fork_with_pipe(function: Callable[[int], object]) -> tuple[int, int]:
         os._exit(0)
 
 
-def drop_inherited_files() -> None:
+def redirect_inherited_fds_to_null() -> None:
     """Redirect stdin, stdout, stderr and all other inheritable file descriptors to /dev/null.
 
     This background process outlives ansible-playbook. If it kept a pipe open, a command such as `ansible-playbook | tee` would wait for it.

@@ -84,12 +84,12 @@ class Watcher:
         self._hosts = hosts
         self._releasing = False
         paths = {name: host.path for name, host in hosts.items()}
-        self._client = LockClient(holder, paths, self._run_commands_on_hosts, partial(processes.classify_lock_holder, holder))
+        self._client = LockClient(holder, paths, self._run_commands_on_hosts, partial(processes.lock_holder_process_relation, holder))
 
     def run(self, writer: int, wait_s: int, force: bool) -> None:
         """Write the task's result to the pipe, then hold the lock until the playbook ends."""
         try:
-            processes.drop_inherited_files()
+            processes.redirect_inherited_fds_to_null()
             # Ansible sends display messages through a queue to the ansible-playbook process. After that process exits, writing to the
             # queue can block, and the lock would not be released. Turn off verbose messages to avoid this.
             display.verbosity = 0

@@ -241,9 +241,9 @@ class Watch:
             if page.truncated
             else page
         )
-        return [] if complete is None else self.apply_leader_response(complete, time.monotonic())
+        return [] if complete is None else self.update_driver_states(complete, time.monotonic())
 
-    def apply_leader_response(self, page: Page, at: float) -> list[tuple[str, str]]:
+    def update_driver_states(self, page: Page, at: float) -> list[tuple[str, str]]:
         """Apply a leader's response from the monotonic time `at`, and return the changes."""
         changes = []
         for driver in self.unfinished_drivers():

@@ -174,7 +174,7 @@ class Work:
             raise Failure("no worker has cores and memory free: the queued drivers could never run")
         return first
 
-    def release_queued_drivers(self) -> None:
+    def free_workers_for_queued_drivers(self) -> None:
         """Kill the blocker (the driver that occupies a worker) on one worker, and wait while the queued drivers run there one by one.
 
         Then kill the blockers on the other workers.
@@ -376,7 +376,7 @@ def build_argument_parser() -> argparse.ArgumentParser:
 #: The method that runs each subcommand.
 COMMANDS = {
     "queue": Work.fill_workers_and_queue_drivers,
-    "release": Work.release_queued_drivers,
+    "release": Work.free_workers_for_queued_drivers,
     "free": Work.kill_remaining_drivers,
     "supervise": Work.submit_supervised_driver,
     "outage": Work.submit_drivers_during_outage,

@@ -30,7 +30,7 @@ async def job_duration_s(scratch: Path, flush: bool) -> float:
     spec = ShimSpec(argv, {}, logs, log_max_bytes=2**20, log_keep=1, terminate_timeout_s=1.0, results=logs if flush else None)
     run = Run(scratch / "control")
     began_s = time.monotonic()
-    exit_ = await run.start(spec) or await run.read_exit_or_attach() or await run.wait_for_exit()
+    exit_ = await run.start(spec) or await run.read_exit_or_start_monitoring() or await run.wait_for_exit()
     duration_s = time.monotonic() - began_s
     if exit_.code != 0:
         raise RuntimeError(f"the job failed: {exit_}")

@@ -112,7 +112,7 @@ def test_tools_and_probes_connect(settings: RecoverySettings, monkeypatch: pytes
     monkeypatch.setattr("sparkd.http.monitoring.ensemble.PATIENCE_S", 30.0)
     ensemble = Ensemble(settings)
     asyncio.run(ensemble.probe_if_stale())
-    assert [sample.value for family in ensemble.serving_metrics() for sample in family.samples] == [1]
+    assert [sample.value for family in ensemble.server_availability_metrics() for sample in family.samples] == [1]
 
 
 def test_large_and_pipelined_requests_work_after_a_reconnection(settings: RecoverySettings) -> None:

@@ -68,7 +68,7 @@ def kills_executors() -> None:
     """Make a worker kill its executors when the leader changes."""
     from sparkd.worker.daemon import Worker
 
-    follow = Worker._follow_leader
+    follow = Worker._register_if_leader_is_valid
 
     async def followed(self: Any, link: Any, epoch: Any) -> None:
         before = self.epoch()
@@ -78,7 +78,7 @@ def kills_executors() -> None:
             print(f"event=planted ends={json.dumps([str(ref) for ref in refs])}", file=sys.stderr, flush=True)
             await asyncio.gather(*(self._pool.kill_process(ref, "planted: the master has changed") for ref in refs))
 
-    Worker._follow_leader = followed  # type: ignore[method-assign]
+    Worker._register_if_leader_is_valid = followed  # type: ignore[method-assign]
 
 
 def idle_latchkeeper() -> None:

@@ -17,7 +17,7 @@ from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import udf_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import udf_arrow_properties
 from sparkd.up import LocalCluster, free_ports
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
@@ -50,7 +50,7 @@ def spark_defaults(cluster: LocalCluster) -> dict[str, str]:
     """Return the deployment's defaults for UDFs, and for decommissioning, because they change how an idle executor stops."""
     leaving = yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text())["cluster_leaving_properties"]
     small = {"spark.executor.memory": "512m", "spark.ui.enabled": "false", "spark.sql.shuffle.partitions": "2"}
-    return {"spark.master": cluster.master_url, **small, **flatten_properties(leaving | udf_properties([]))}
+    return {"spark.master": cluster.master_url, **small, **flatten_properties(leaving | udf_arrow_properties([]))}
 
 
 def start_balancer(processes: Processes, hosts: list[dict[str, Any]], secure: bool) -> Path:

@@ -19,7 +19,7 @@ from pyspark_apps import Application
 from spark_programs import LINES, page, python_home
 
 from sparkd.config.files import split_argument_file
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.disk.scratch import recorded_directories
 from sparkd.processes.launching import java
 from sparkd.rpc.spark.messages import Command
@@ -113,7 +113,7 @@ def test_the_command_line_is_the_one_that_sparks_worker_builds(home: Path, tmp_p
 
 def started(cluster: LocalCluster, application: str, executor: int) -> dict[str, int]:
     """Return the PIDs of an executor and its shim, or an empty dict if it has not started."""
-    found = list((find_layout(cluster.work_dir("worker-1")).runs_dir / application / f"e{executor}").glob("*/started.json"))
+    found = list((find_worker_directories(cluster.work_dir("worker-1")).runs_dir / application / f"e{executor}").glob("*/started.json"))
     return json.loads(found[0].read_text()) if found else {}
 
 
@@ -127,7 +127,7 @@ def test_executors_survive_their_worker_and_exit_with_their_shim(home: Path, clu
         shims = [started(cluster, app_id, number) for number in (0, 1)]
         assert len(before) >= 1 and all(is_running(each["pid"]) for each in shims)
         assert not any(b"s3cret" in Path(f"/proc/{each['pid']}/cmdline").read_bytes() for each in shims)
-        scratch = recorded_directories(find_layout(cluster.work_dir("worker-1")), app_id)
+        scratch = recorded_directories(find_worker_directories(cluster.work_dir("worker-1")), app_id)
         assert [path.parent for path in scratch if path.is_dir()] == [scratch_dir(cluster.directory / "worker-1")]
 
         # Kill the worker during a job. spark.task.maxFailures is 1, so any failed task would fail the job.

@@ -24,5 +24,5 @@ class ActionModule(spark_configuration.ActionModule):
         if source.name != writes_jar.NAME:
             super()._upload_file(source, dest)
 
-    def _sync_separate_users(self, files: Sequence[Mapping[str, Any]]) -> None:
+    def _sync_per_user_accounts_and_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Do nothing, because a test must not create accounts on the controller."""

@@ -353,7 +353,7 @@ def test_with_separate_users_jobs_can_read_only_the_key_of_application_uis():
         def __missing__(self, name):
             return name
 
-    keys = [file for file in layout.host_certificate_files(OwnNames(spark_separate_users=True)) if file.purpose]
+    keys = [file for file in layout.all_possible_certificate_files(OwnNames(spark_separate_users=True)) if file.purpose]
     assert {file.mode for file in keys} == {"0600", "0640"}
     for group, readable in (
         ("spark_jobs_group", "application_web"),

@@ -51,7 +51,7 @@ def test_sparkd_accepts_the_ca_and_still_verifies_the_server(ca: Authority, tmp_
 def test_the_zookeeper_probe_accepts_the_ca(ca: Authority, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(fourletter, "ACCESS_DIR", write_access(tmp_path / "access", ca))
     with serve(b"", mutual_context(ca)) as served:
-        assert fourletter.uses_tls("127.0.0.1", served.port, 60)
+        assert fourletter.can_connect_with_tls("127.0.0.1", served.port, 60)
 
 
 def test_the_connect_probe_accepts_the_ca(ca: Authority, monkeypatch: pytest.MonkeyPatch) -> None:

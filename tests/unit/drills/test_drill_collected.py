@@ -25,18 +25,18 @@ def packed(data: bytes) -> str:
 
 
 def test_file_survives_a_round_trip() -> None:
-    assert b"".join(transfer.decompress_chunks(packed(b"a\nb\0"))) == b"a\nb\0"
-    assert b"".join(transfer.decompress_chunks(packed(b""))) == b""
+    assert b"".join(transfer.decompress_base64_in_chunks(packed(b"a\nb\0"))) == b"a\nb\0"
+    assert b"".join(transfer.decompress_base64_in_chunks(packed(b""))) == b""
     data = os.urandom(3 << 20) + bytes(5 << 20)
-    text, size, longer = transfer.compress_file(io.BytesIO(data), 1 << 30)
-    assert (b"".join(transfer.decompress_chunks(text)) == data, size, longer) == (True, 8 << 20, False)
-    assert max(map(len, transfer.decompress_chunks(text))) <= transfer.PIECE_BYTES
+    text, size, longer = transfer.compress_file_to_base64(io.BytesIO(data), 1 << 30)
+    assert (b"".join(transfer.decompress_base64_in_chunks(text)) == data, size, longer) == (True, 8 << 20, False)
+    assert max(map(len, transfer.decompress_base64_in_chunks(text))) <= transfer.PIECE_BYTES
 
 
 @pytest.mark.parametrize(("limit", "kept", "longer"), [(0, 0, True), (999, 999, True), (1000, 1000, False), (1001, 1000, False)])
 def test_oversized_file_is_truncated_and_flagged(limit: int, kept: int, longer: bool, tmp_path: Path) -> None:
-    text, size, reported = transfer.compress_file(io.BytesIO(b"x" * 1000), limit)
-    assert (len(b"".join(transfer.decompress_chunks(text))), size, reported) == (kept, kept, longer)
+    text, size, reported = transfer.compress_file_to_base64(io.BytesIO(b"x" * 1000), limit)
+    assert (len(b"".join(transfer.decompress_base64_in_chunks(text))), size, reported) == (kept, kept, longer)
     (tmp_path / "observer.jsonl").write_bytes(b"x" * 1000)
     assert module.read_and_compress_file(str(tmp_path / "observer.jsonl"), limit) == (text, size, reported)
     (tmp_path / "link").symlink_to("observer.jsonl")
@@ -45,15 +45,15 @@ def test_oversized_file_is_truncated_and_flagged(limit: int, kept: int, longer: 
 
 def test_a_host_cannot_fill_the_controller(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(transfer, "LIMIT_BYTES", 1000)
-    assert len(b"".join(transfer.decompress_chunks(packed(b"x" * 1000)))) == 1000
+    assert len(b"".join(transfer.decompress_base64_in_chunks(packed(b"x" * 1000)))) == 1000
     with pytest.raises(transfer.TransferError, match="longer than 1000"):
-        list(transfer.decompress_chunks(packed(b"x" * 1001)))
+        list(transfer.decompress_base64_in_chunks(packed(b"x" * 1001)))
 
 
 @pytest.mark.parametrize("text", ["no base64!", base64.b64encode(b"no zlib").decode(), packed(b"x" * 99)[:8], "", 5])
 def test_invalid_data_is_rejected(text: Any) -> None:
     with pytest.raises(transfer.TransferError, match="cannot be unpacked"):
-        list(transfer.decompress_chunks(text))
+        list(transfer.decompress_base64_in_chunks(text))
 
 
 @pytest.mark.parametrize("name", ["", "../x", "a/b", ".hidden", "x" * 101, "a b"])
@@ -84,7 +84,7 @@ def test_requested_files_are_written_and_truncation_is_reported(tmp_path: Path) 
     assert (tmp_path / "observer.jsonl").read_bytes() == b"1"
     assert (tmp_path / "logs" / "c" / "spark-master.service").read_bytes() == b"2"
     variables = {"ansible_play_hosts_all": ["b", "c"], "hostvars": {"b": {}, "c": {"__drill_collected": reported}}}
-    assert controller.truncated_files(variables, "__drill_collected") == ["observer.jsonl of c"]
+    assert controller.partially_fetched_files(variables, "__drill_collected") == ["observer.jsonl of c"]
 
 
 @pytest.mark.parametrize("part", ["files", "logs"])

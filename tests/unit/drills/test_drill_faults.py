@@ -165,7 +165,7 @@ def test_only_the_drivers_worker_is_killed(tmp_path: Path, monkeypatch: pytest.M
     ran, mark = tmp_path / "ran.jsonl", f"drill-mark-{os.getpid()}"
     at = scene(settings={**scene().settings, "ran_file": str(ran)})
     down = faults.build_kill_and_keep_down_fault(at, faults.WORKER, "b", "all")
-    guarded = steps_drivers._restrict_to_driver_host(type(down)(**{**vars(down), "inject": (("touch", str(tmp_path / "hit")),)}))
+    guarded = steps_drivers._limit_fault_to_driver_host(type(down)(**{**vars(down), "inject": (("touch", str(tmp_path / "hit")),)}))
     asked = steps_drivers._mark_driver_host_step(at, "b", mark)
 
     def run(command: Command) -> str:

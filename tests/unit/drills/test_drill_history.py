@@ -216,9 +216,9 @@ def test_truncated_last_line_is_skipped_and_other_bad_lines_raise() -> None:
 
 
 def test_samples_from_before_the_drill_are_dropped() -> None:
-    history = parse_poll_history(
-        observed({"a": lambda _at: {"status": "STANDBY"}}, {"z": lambda _at: None}, until=1), ["a"]
-    ).slice_from_time(0.5)
+    history = parse_poll_history(observed({"a": lambda _at: {"status": "STANDBY"}}, {"z": lambda _at: None}, until=1), ["a"]).history_since(
+        0.5
+    )
     assert history.start_time == 0.5 and len(history.samples["a"]) == len(history.servers["z"]) == 10
 
 

@@ -8,7 +8,7 @@ import pytest
 from drill_recordings import KILL, LEADS, Drill, ran
 from drill_scenes import ADDRESSES, SETTINGS, host, report, scene, single
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import measured_threshold_terms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import measured_threshold_inputs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, build_plan
@@ -91,7 +91,7 @@ def test_only_the_silence_timeout_overlaps_the_failover(failover: int, silence: 
 
 def test_the_failover_time_comes_from_the_recording() -> None:
     drill = Drill()
-    assert measured_threshold_terms(drill.plan, drill.recorded())["failover_s"] == pytest.approx(LEADS - KILL, abs=0.1)
+    assert measured_threshold_inputs(drill.plan, drill.recorded())["failover_s"] == pytest.approx(LEADS - KILL, abs=0.1)
 
 
 @pytest.mark.parametrize(("seconds", "value", "ok"), [([30, 36], 36, True), ([36, 41], 41, False), ([], None, False)])

@@ -72,14 +72,14 @@ def test_arguments_are_not_interpreted_by_the_shell(words: list[str]) -> None:
 
 @pytest.mark.parametrize("name", ["leader_kill", "a", "9-_", "x" * 64])
 def test_valid_names_are_accepted(name: str) -> None:
-    assert rollback.validate_name("name", name) == name
+    assert rollback.validate_fault_or_drill_name("name", name) == name
     assert rollback.fault_name_from_script(rollback.script_name(name)) == name
 
 
 @pytest.mark.parametrize("name", ["", "-a", "_a", "A", "a b", "a/b", "a.b", "a\n", "ä", "x" * 65])
 def test_invalid_names_are_rejected(name: str) -> None:
     with pytest.raises(FaultError, match="is invalid"):
-        rollback.validate_name("name", name)
+        rollback.validate_fault_or_drill_name("name", name)
     assert rollback.fault_name_from_script(rollback.script_name(name)) is None
 
 
@@ -127,7 +127,7 @@ def test_interrupted_faults_are_described() -> None:
 
 
 def test_truncated_journal_lines_are_skipped() -> None:
-    lines = [rollback.journal_line("armed", 1.5, fault="a"), '{"event":"inj', "[]", '{"event":1,"at":2}', '{"event":"undone"}', ""]
+    lines = [rollback.format_journal_line("armed", 1.5, fault="a"), '{"event":"inj', "[]", '{"event":1,"at":2}', '{"event":"undone"}', ""]
     assert rollback.parse_journal(lines) == [{"event": "armed", "at": 1.5, "fault": "a"}]
 
 

@@ -15,12 +15,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports
     cleanup_records,
     cleanup_summary_message,
     describe_exceeded_medians,
+    describe_leftover_faults,
     drill_failure_message,
+    drill_series_failure_message,
+    exclude_test_load_from_usage,
     failed_rollbacks_by_host,
-    interrupted_faults,
     parse_run_results,
-    series_failure_message,
-    subtract_test_load,
 )
 
 PASSED = {"drill": "leader_kill", "verdict": "passed", "why": "", "file": "r/report.json"}
@@ -45,10 +45,10 @@ def test_run_without_a_verdict_counts_as_aborted() -> None:
 
 def test_shared_load_counts_as_free_capacity() -> None:
     report = {"cores_used": 5, "memory_used_mb": 2600, "healthy": True}
-    assert subtract_test_load(report, {"executors": 4}, 512) == {"cores_used": 1, "memory_used_mb": 552, "healthy": True}
-    assert subtract_test_load(report, {}, 512) == report
+    assert exclude_test_load_from_usage(report, {"executors": 4}, 512) == {"cores_used": 1, "memory_used_mb": 552, "healthy": True}
+    assert exclude_test_load_from_usage(report, {}, 512) == report
     # If the load has died, the usage must not become negative.
-    assert subtract_test_load({**report, "cores_used": 0, "memory_used_mb": 0}, {"executors": 4}, 512)["cores_used"] == 0
+    assert exclude_test_load_from_usage({**report, "cores_used": 0, "memory_used_mb": 0}, {"executors": 4}, 512)["cores_used"] == 0
 
 
 DIR = "/var/lib/spark-ha-drill"
@@ -63,7 +63,7 @@ def test_failed_cleanup_names_the_host_and_the_remedy() -> None:
         # failed_when: false produces a result like this.
         "e": {"failed": False, "msg": "killed"},
     }
-    assert interrupted_faults(answers) == ["a: leader_kill: undone by the host"]
+    assert describe_leftover_faults(answers) == ["a: leader_kill: undone by the host"]
     left = failed_rollbacks_by_host(answers, DIR)
     assert set(left) == {"b", "c", "d", "e"}
     assert "b cannot be reached (timed out)" in left["b"][0]
@@ -89,7 +89,7 @@ def test_cleanup_messages_are_single_printable_lines() -> None:
         "b": {"unreachable": True, "msg": bad},
         "c": {"failed": True, "msg": bad},
     }
-    output = [*interrupted_faults(answers), *(line for lines in failed_rollbacks_by_host(answers, DIR).values() for line in lines)]
+    output = [*describe_leftover_faults(answers), *(line for lines in failed_rollbacks_by_host(answers, DIR).values() for line in lines)]
     output.append(drill_failure_message("leader_kill", parse_run_results([{"drill": "leader_kill", "verdict": "failed", "why": bad}])))
     assert len(output) == 5 and all("\N{REPLACEMENT CHARACTER}]0;y" in line for line in output)
     assert not [line for line in output if {"\x1b", "\x07", "\n"} & set(line)]
@@ -104,12 +104,15 @@ def test_medians_are_grouped_by_drill_and_implementation() -> None:
     assert describe_exceeded_medians(good) == [] and describe_exceeded_medians([]) == []
     reported = describe_exceeded_medians([*good, *three("handover", "sparkd", 0.9, 1.1, 0.5)])
     assert reported == ["handover: without a leader, median of 3 runs: 0.9, at most 0.8 allowed"]
-    assert series_failure_message(parse_run_results([PASSED]), reported) == reported[0]
+    assert drill_series_failure_message(parse_run_results([PASSED]), reported) == reported[0]
     assert (
-        series_failure_message(parse_run_results([PASSED, FAILED]), reported) == f"1 of 2 drills did not pass: leader_kill; {reported[0]}"
+        drill_series_failure_message(parse_run_results([PASSED, FAILED]), reported)
+        == f"1 of 2 drills did not pass: leader_kill; {reported[0]}"
     )
-    assert series_failure_message(parse_run_results([PASSED])) == "" and series_failure_message([]).startswith("no drill was run")
-    assert "supports none of them" in series_failure_message(parse_run_results([{"drill": "leader_kill", "verdict": "skipped"}]))
+    assert drill_series_failure_message(parse_run_results([PASSED])) == "" and drill_series_failure_message([]).startswith(
+        "no drill was run"
+    )
+    assert "supports none of them" in drill_series_failure_message(parse_run_results([{"drill": "leader_kill", "verdict": "skipped"}]))
     broken = three("handover", "sparkd", 0.9, 1.1, 0.5)
     broken[0]["bounds"]["max_median_failover_s"] = "soon"
     assert describe_exceeded_medians(broken)[0].startswith("handover: the medians of its runs cannot be evaluated: ")
@@ -206,8 +209,8 @@ def test_cleanup_summary_ends_with_the_next_step() -> None:
 def test_reports_of_an_unchanged_inventory_have_one_digest() -> None:
     """The digest must match reports from before the group spark_history existed."""
     groups = {"zookeeper": ["a"], "spark_masters": ["a"], "spark_workers": ["b"], "all": ["a", "b"]}
-    assert controller.inventory_hash(groups) == "66ca333b5a3c04775160cfa9d80d89fd8b5567f79d7ea59510c718975f8ba9a4"
-    assert controller.inventory_hash({**groups, "spark_history": ["a"]}) != controller.inventory_hash(groups)
+    assert controller.inventory_groups_hash(groups) == "66ca333b5a3c04775160cfa9d80d89fd8b5567f79d7ea59510c718975f8ba9a4"
+    assert controller.inventory_groups_hash({**groups, "spark_history": ["a"]}) != controller.inventory_groups_hash(groups)
 
 
 def test_failure_to_move_the_master_back_is_reported() -> None:

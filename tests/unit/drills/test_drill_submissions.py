@@ -173,7 +173,7 @@ def test_driver_that_never_started_needs_a_concurrent_fault() -> None:
         one = Submission("k", begin, end, "d", None)
         hit = Interruption("c", "10.0.0.3", cut.get("begin", 100.0) + WALL, cut.get("end", 120.0) + WALL)
         of = Submissions([one], {}, {"d": Listed("FAILED", "worker-1-10.0.0.3-4000")}, (hit,), wall_offset)
-        assert of.keys_that_never_ran() == ([] if of.was_driver_killed_by_fault(one) else ["k"])
+        assert of.never_run_submission_keys() == ([] if of.was_driver_killed_by_fault(one) else ["k"])
         return of.was_driver_killed_by_fault(one)
 
     assert excused(99.0, 99.3) and excused(80.0, 80.3), "it may begin seconds later: the start of a JVM"

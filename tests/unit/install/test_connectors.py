@@ -6,7 +6,7 @@ from data_servers import block
 from inventories import LINES, inventory, one
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import add_bundle_connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import add_bundle_connector_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
@@ -80,7 +80,7 @@ def test_a_worker_excludes_delta_lake_from_downloads_only_if_it_is_installed(tmp
 @pytest.mark.parametrize("path", ["README.md", "docs/installation.md", "inventory/example/group_vars/all/main.yml"])
 def test_the_first_pages_say_that_the_default_spark_has_no_iceberg(path):
     default = inventory().host_variable("spark82", "spark_version")
-    assert not connectors.release_coordinates("iceberg", default), f"update {path}"
+    assert not connectors.maven_coordinates_template("iceberg", default), f"update {path}"
     words = ("Iceberg", f"Spark {connectors.minor_version(default)}")
     assert any(all(word in line for word in words) for line in (ROOT / path).read_text().splitlines())
 
@@ -88,8 +88,8 @@ def test_the_first_pages_say_that_the_default_spark_has_no_iceberg(path):
 def test_a_bundle_gets_no_part_of_the_catalogs_recipe():
     recipe = yaml.safe_load(block("One catalog", "yaml", {"db.example.com": "db"}))
     hand_written = {"spark_defaults": catalog_settings.catalog_properties(recipe)}
-    assert add_bundle_connectors(hand_written, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
-    assert add_bundle_connectors(recipe, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
+    assert add_bundle_connector_properties(hand_written, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
+    assert add_bundle_connector_properties(recipe, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
 
 
 def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
@@ -99,7 +99,7 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
     }
     assert (found["endpoint"], found["endpoint.region"], found["path.style.access"]) == ("http://s3.test:9000", "us-east-1", True)
     catalog = {"spark.sql.catalog.x.type": "jdbc", "spark.sql.catalog.x.jdbc.password": "hidden-3"}
-    bundle = add_bundle_connectors(S3 | {"spark_defaults": catalog}, {}, ["iceberg", "s3"])
+    bundle = add_bundle_connector_properties(S3 | {"spark_defaults": catalog}, {}, ["iceberg", "s3"])
     assert {"spark.hadoop.fs.s3a.endpoint", "spark.sql.catalog.x.type", EXTENSIONS} <= bundle.keys()
     assert "hidden" not in str(bundle)
 

@@ -107,10 +107,10 @@ def test_sparkd_is_flushed_before_it_is_marked_as_compiled_and_not_again(monkeyp
     monkeypatch.setattr(sparkd_install, "apply_plan", lambda *_: files_plan.Outcome())
     module = fake_module(**params, home=str(dest.parent / "current"), python=sys.executable)
     flushes = Flushes(monkeypatch, dest / ".compiled")
-    sparkd_install.install(module)
+    sparkd_install.install_and_activate_sparkd(module)
     flushes.assert_order(*tree(dest / "lib/__pycache__"))
     rerun = Flushes(monkeypatch, dest)
-    assert not sparkd_install.install(module)["changed"]
+    assert not sparkd_install.install_and_activate_sparkd(module)["changed"]
     assert not rerun.after
 
 
@@ -129,7 +129,7 @@ def test_an_interrupted_environment_is_compiled_again_and_flushed_before_its_mar
 
 def test_an_environment_is_incomplete_during_a_relink_and_a_removal(params, dest):
     def states():
-        report = python_environments.describe_environments(fake_module(locks=False), dest.parent, INTERPRETER)
+        report = python_environments.collect_environment_state(fake_module(locks=False), dest.parent, INTERPRETER)
         return [state for state in ("installed", "linked", "complete") if report[state]]
 
     unpack.install_archive(params, False)

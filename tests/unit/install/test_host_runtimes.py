@@ -51,37 +51,37 @@ from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import
 )
 def test_a_package_is_preferred_to_an_archive(release: str, python3: str, python: str, java: str) -> None:
     found, request = host(release, python3), wanted(**PYTHON_ARCHIVE, **JAVA_ARCHIVE)
-    assert runtimes.plan_python_runtime(found, request).source_description == f"the package {python}"
-    assert runtimes.plan_java_runtime(found, request).source_description == f"the package {java}"
+    assert runtimes.plan_python_installation(found, request).source_description == f"the package {python}"
+    assert runtimes.plan_java_installation(found, request).source_description == f"the package {java}"
 
 
 def test_a_release_candidate_is_not_used() -> None:
     found = host("ubuntu 22.04", "3.10", pythons={"/usr/bin/python3.11": ["3.11", "a pre-release"]})
-    assert runtimes.plan_python_runtime(found, wanted()).uses_pinned_build
+    assert runtimes.plan_python_installation(found, wanted()).uses_pinned_build
     (problem,) = problems(found, required=need(cluster_bundle="/srv/bundle"))
     assert problem.variable == "python_archive" and "/usr/bin/python3.11 is 3.11 a pre-release" in problem.problem
-    assert runtimes.plan_python_runtime(found, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
+    assert runtimes.plan_python_installation(found, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
 
 
 def test_a_debian_host_keeps_its_python_and_java() -> None:
     found = host("debian 13", "3.13", javas={DEBIAN_25: "25", "/usr/lib/jvm/jdk-21": "21", DEBIAN_21: "21"})
-    assert runtimes.plan_python_runtime(found, wanted(), "/opt/venv/bin/python").found == "/usr/bin/python3"
-    assert runtimes.plan_java_runtime(found, wanted()).found == DEBIAN_21 == packaged_java_home([17, 21, 25], "Debian", 13, "x86_64")
-    assert runtimes.plan_java_runtime(found, wanted(java_version=25)).found == DEBIAN_25
-    assert runtimes.plan_java_runtime({**found, "java_link": DEBIAN_25}, wanted()).found == DEBIAN_25
+    assert runtimes.plan_python_installation(found, wanted(), "/opt/venv/bin/python").found == "/usr/bin/python3"
+    assert runtimes.plan_java_installation(found, wanted()).found == DEBIAN_21 == packaged_java_home([17, 21, 25], "Debian", 13, "x86_64")
+    assert runtimes.plan_java_installation(found, wanted(java_version=25)).found == DEBIAN_25
+    assert runtimes.plan_java_installation({**found, "java_link": DEBIAN_25}, wanted()).found == DEBIAN_25
 
 
 def test_a_host_that_uses_an_archive_follows_its_checksum() -> None:
     old = "/opt/spark-ha/python-000000000000/bin/python3"
     found = host("rocky 9", "3.9", python_link=old, pythons={old: ["3.12", ""]})
-    plan = runtimes.plan_python_runtime(found, wanted(**PYTHON_ARCHIVE))
+    plan = runtimes.plan_python_installation(found, wanted(**PYTHON_ARCHIVE))
     assert (plan.found, plan.expected_path) == ("", UNPACKED)
-    assert runtimes.plan_python_runtime(found, wanted()).found == old
+    assert runtimes.plan_python_installation(found, wanted()).found == old
 
 
 def test_python_version_selects_the_package() -> None:
     found = host("rocky 9", "3.9", pythons={"/usr/bin/python3.12": ["3.12", ""]})
-    assert runtimes.plan_python_runtime(found, wanted(python_version=3.11)).expected_path == "/usr/bin/python3.11"
+    assert runtimes.plan_python_installation(found, wanted(python_version=3.11)).expected_path == "/usr/bin/python3.11"
 
 
 @pytest.mark.parametrize(
@@ -166,7 +166,7 @@ def test_new_hosts_follow_another_hosts_java_home():
 def test_a_jre_is_used_through_a_path_that_survives_updates():
     versioned = "/usr/lib/jvm/java-21-openjdk-21.0.5.0.11-2.el9.x86_64"
     found = host("rocky 9", javas={versioned: "21", "/usr/lib/jvm/jre-21-openjdk": "21"})
-    assert runtimes.plan_java_runtime(found, wanted()).found == "/usr/lib/jvm/jre-21-openjdk"
+    assert runtimes.plan_java_installation(found, wanted()).found == "/usr/lib/jvm/jre-21-openjdk"
     assert problems(found) == []
     assert problems(found, required=need() | {"java_home": "/usr/lib/jvm/java-1.21.0-openjdk-amd64"}) == []
     (problem,) = problems(found, required=need() | {"java_home": versioned})
@@ -182,8 +182,8 @@ def test_only_untested_platforms_get_a_note() -> None:
 
 def test_check_mode_stops_everywhere_only_if_a_master_lacks_python() -> None:
     probes: dict[str, dict[str, Any]] = {"a": {"python_pending": True}, "b": {}}
-    assert system.hosts_check_mode_cannot_predict(probes, {"spark_masters": ["b"]}) == ["a"]
-    assert system.hosts_check_mode_cannot_predict(probes, {"spark_masters": ["a"]}) == ["a", "b"]
+    assert system.hosts_unpredictable_in_check_mode(probes, {"spark_masters": ["b"]}) == ["a"]
+    assert system.hosts_unpredictable_in_check_mode(probes, {"spark_masters": ["a"]}) == ["a", "b"]
 
 
 @pytest.mark.parametrize(("mode", "label", "count"), [("1", "default_t", 1), ("1", "usr_t", 0), ("0", "default_t", 0)])
@@ -223,8 +223,8 @@ def test_the_survey_reports_interpreters_and_jres(tmp_path: Path) -> None:
 def test_the_python_link_is_inspected_at_its_future_target(tmp_path: Path) -> None:
     request = {"accounts": [{"user": "nobody", "group": "nogroup", "uses": [{"path": survey.PYTHON_LINK}]}]}
     python = str(tmp_path.resolve() / "python3.12")
-    storage = system.simulate_python_link(
-        paths_probe.probe_storage_paths(system.add_python_link_target(complete(StorageRequest, request), python)), python
+    storage = system.storage_facts_with_python_link(
+        paths_probe.probe_storage_paths(system.add_python_target_to_request(complete(StorageRequest, request), python)), python
     )
     assert storage["paths"][survey.PYTHON_LINK]["real"] == python
 
@@ -285,12 +285,12 @@ def test_missing_time_zones_are_installed_and_a_failure_is_a_warning(release: st
     monkeypatch.setattr(Display(), "warning", warnings.append)
     minimal = HostWithoutTimeZones()
     minimal.state = host(release)
-    minimal.repair_python_data_paths(UNPACKED, install_missing=True)
+    minimal.repair_python_ca_and_tz_paths(UNPACKED, install_missing=True)
     assert "could not install tzdata" in warnings[0] and "has no time zones" in warnings[1]
 
     warnings.clear()
     minimal.error = ""
-    minimal.repair_python_data_paths(UNPACKED, install_missing=True)
+    minimal.repair_python_ca_and_tz_paths(UNPACKED, install_missing=True)
     assert minimal.result["msg"].startswith("installed tzdata; set the paths") and warnings == []
 
 

@@ -102,5 +102,5 @@ def test_secure_secrets_are_removed_only_after_the_open_cluster_has_its_own(layo
         layout.secrets_dir.mkdir()
         for name in ("cluster.secret", "zookeeper.secret", "rest.key"):
             (layout.secrets_dir / name).touch()
-        assert master_state.remove_secure_layout(secure, opened, check=False) == removed
+        assert master_state.remove_secure_master_directories(secure, opened, check=False) == removed
         assert secure.secrets_dir.exists() != removed

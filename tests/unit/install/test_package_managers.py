@@ -79,7 +79,7 @@ def test_apt_updates_its_lists_only_when_necessary(tmp_path: Path, age: int, exi
     ],
 )
 def test_a_package_is_unknown_only_if_all_repositories_were_read(output, is_unknown):
-    assert platforms.is_unknown_package(output) is is_unknown
+    assert platforms.is_unknown_package_error(output) is is_unknown
 
 
 def run_dnf(directory, plan, sshd="exit 0", repoquery="echo Updating repositories; echo openssh-server-0:9.9p1-7.el9.x86_64"):
@@ -156,12 +156,12 @@ def real_apt(tmp_path, monkeypatch):
 
 def test_a_package_is_not_unknown_if_the_real_apt_cannot_reach_its_mirror(tmp_path, real_apt):
     command = platforms.install_command("apt-get", ["spark-ha-absent"], 0)
-    assert platforms.is_unknown_package(shell(command, tmp_path).stderr)
+    assert platforms.is_unknown_package_error(shell(command, tmp_path).stderr)
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         (tmp_path / "sources.list").write_text(f"deb http://127.0.0.1:{closed.getsockname()[1]}/ stable main\n")
         done = shell(command, tmp_path)
-    assert "Connection refused" in done.stderr and not platforms.is_unknown_package(done.stderr)
+    assert "Connection refused" in done.stderr and not platforms.is_unknown_package_error(done.stderr)
 
 
 def test_the_real_apt_names_the_holder_of_the_lock_after_the_timeout(tmp_path, real_apt):

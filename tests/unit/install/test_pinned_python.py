@@ -24,8 +24,8 @@ def pinned_python(version, machine="x86_64"):
 def test_ubuntu_22_passes_preflight_with_the_build_for_its_architecture(machine):
     ubuntu = UBUNTU | {"machine": machine}
     assert problems(ubuntu) == []
-    assert runtimes.plan_python_runtime(ubuntu, wanted()).expected_path == pinned_python("3.12", machine)
-    assert runtimes.plan_python_runtime(ubuntu, wanted(python_version="3.13")).expected_path == pinned_python("3.13", machine)
+    assert runtimes.plan_python_installation(ubuntu, wanted()).expected_path == pinned_python("3.12", machine)
+    assert runtimes.plan_python_installation(ubuntu, wanted(python_version="3.13")).expected_path == pinned_python("3.13", machine)
 
 
 def test_another_architecture_needs_an_archive():
@@ -34,11 +34,11 @@ def test_another_architecture_needs_an_archive():
 
 
 def test_the_users_archive_takes_precedence():
-    assert runtimes.plan_python_runtime(UBUNTU, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
+    assert runtimes.plan_python_installation(UBUNTU, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
     deployed = host("ubuntu 22.04", python_link=pinned_python("3.12"), pythons={pinned_python("3.12"): ["3.12", ""]})
-    assert runtimes.plan_python_runtime(deployed, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
+    assert runtimes.plan_python_installation(deployed, wanted(**PYTHON_ARCHIVE)).expected_path == UNPACKED
     deployed["pythons"][UNPACKED] = ["3.13", ""]
-    assert runtimes.plan_python_runtime(deployed, wanted(**PYTHON_ARCHIVE)).found == UNPACKED
+    assert runtimes.plan_python_installation(deployed, wanted(**PYTHON_ARCHIVE)).found == UNPACKED
 
 
 def test_a_controller_with_a_bundle_names_the_build_instead_of_downloading_it():
@@ -53,14 +53,14 @@ def test_a_controller_with_a_bundle_names_the_build_instead_of_downloading_it():
 @pytest.mark.parametrize("build", [pinned_python("3.12"), "/opt/spark-ha/python-pinned-000000000000/bin/python3"])
 def test_a_host_keeps_a_current_or_former_build_when_another_python_is_installed(build, bundle):
     deployed = host("ubuntu 22.04", python_link=build, pythons={build: ["3.12", ""], "/usr/bin/python3.11": ["3.11", ""]})
-    assert runtimes.plan_python_runtime(deployed, wanted(cluster_bundle=bundle)).found == build
-    assert runtimes.plan_python_runtime(deployed, wanted(cluster_bundle=bundle, python_version="3.11")).found == "/usr/bin/python3.11"
+    assert runtimes.plan_python_installation(deployed, wanted(cluster_bundle=bundle)).found == build
+    assert runtimes.plan_python_installation(deployed, wanted(cluster_bundle=bundle, python_version="3.11")).found == "/usr/bin/python3.11"
 
 
 def test_a_host_moves_to_the_distributions_python_of_the_same_version():
     build = pinned_python("3.12")
     upgraded = host("ubuntu 24.04", "3.12", python_link=build, pythons={build: ["3.12", ""]})
-    assert runtimes.plan_python_runtime(upgraded, wanted()).found == "/usr/bin/python3"
+    assert runtimes.plan_python_installation(upgraded, wanted()).found == "/usr/bin/python3"
 
 
 def test_the_build_follows_the_other_hosts_version():

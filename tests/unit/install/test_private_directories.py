@@ -30,18 +30,18 @@ def test_only_submitters_can_enter_the_directories_until_security_is_turned_off(
     }
     opened = modes(cluster_secure=False)
     assert [opened[path] for path in ("/state/work", "/log", "/a")] == ["spark 0755", "spark 0755", "spark 0750"]
-    assert not spark_files.shared_directories_warning(VARIABLES)
+    assert not spark_files.exposed_job_files_warning(VARIABLES)
 
 
 @pytest.mark.parametrize("path", ["/tmp", "/data", "/disk/", "/state"])
 def test_a_work_directory_that_other_accounts_need_stays_open_and_causes_a_warning(path: str) -> None:
     assert modes(spark_work_dir=path)[path] == "spark 0755"
-    assert f"spark_work_dir ({path})" in spark_files.shared_directories_warning(VARIABLES | {"spark_work_dir": path})
-    assert not spark_files.shared_directories_warning(VARIABLES | {"spark_work_dir": path, "cluster_secure": False})
+    assert f"spark_work_dir ({path})" in spark_files.exposed_job_files_warning(VARIABLES | {"spark_work_dir": path})
+    assert not spark_files.exposed_job_files_warning(VARIABLES | {"spark_work_dir": path, "cluster_secure": False})
 
 
 def test_tmp_as_a_scratch_directory_causes_a_warning() -> None:
-    assert "spark_local_dir (/tmp)" in spark_files.shared_directories_warning(VARIABLES | {"spark_local_dir": ["/a", "/tmp"]})
+    assert "spark_local_dir (/tmp)" in spark_files.exposed_job_files_warning(VARIABLES | {"spark_local_dir": ["/a", "/tmp"]})
 
 
 def test_a_temporary_directory_is_private_after_a_reboot() -> None:

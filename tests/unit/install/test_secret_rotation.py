@@ -216,4 +216,4 @@ def leader(worker_stage="SENDS", masters=("a", "b")):
     ],
 )
 def test_only_connected_daemons_delay_a_rotation(reports, expected):
-    assert secret_rotation.describe_stage_blockers(reports, 7, Stage.SENDS) == expected
+    assert secret_rotation.describe_rotation_blockers(reports, 7, Stage.SENDS) == expected

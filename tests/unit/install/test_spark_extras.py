@@ -21,7 +21,7 @@ VERSIONS = {"spark_version": "4.3.0", "spark_extra_versions": ["3.5.9"], "_spark
 
 
 def host_state(root: Path, *jars: str) -> spark_extras.HostState:
-    command = spark_extras.state_query(str(root), [str(root)], jars, str(root))
+    command = spark_extras.state_probe_command(str(root), [str(root)], jars, str(root))
     return spark_extras.parse_state(subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True).stdout)
 
 
@@ -47,7 +47,9 @@ def test_a_former_spark_version_keeps_its_jars_unless_another_release_replaces_t
         write(home / f"extra-jars/{name}.jar", "jar")
     write(former / "extra-jars/sparkd-writes.jar", "jar")
     (former / "conf").symlink_to("/etc/spark")
-    state = spark_extras.parse_state(subprocess.getoutput(spark_extras.state_query("/none", [str(former), str(extra)], [], str(tmp_path))))  # noqa: S605
+    state = spark_extras.parse_state(
+        subprocess.getoutput(spark_extras.state_probe_command("/none", [str(former), str(extra)], [], str(tmp_path)))  # noqa: S605
+    )
     _, entries = spark_extras.plan_jar_changes({f"{former}/extra-jars/org.postgresql@postgresql-42.7.jar": SHA256}, state, state.never_main)
     assert {Path(entry["path"]).stem for entry in entries if entry["state"] == "absent"} == {"postgresql-42.1", "sparkd-writes", "unlisted"}
 

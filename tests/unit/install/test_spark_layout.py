@@ -107,13 +107,13 @@ def test_a_full_disk_is_not_reported_as_a_damaged_archive(tmp_path: Path) -> Non
 
 def test_a_verified_package_is_recognized_in_the_cache(tmp_path: Path) -> None:
     package = tmp_path / "spark-4.2.1.tar"
-    assert not spark_layout.has_verified_package(tmp_path, "4.2.1")
+    assert not spark_layout.has_verified_spark_in_cache(tmp_path, "4.2.1")
     package.write_bytes(b"x")
     for recipe, verified in (
         (f"layout {spark_layout.LAYOUT}, local 4.2.1 f", False),
         (f"{spark_layout.verified_cache_key_prefix('4.2.1')}0", True),
     ):
         write_cache_record(package, hashlib.sha256(b"x").hexdigest(), {"recipe": recipe})
-        assert spark_layout.has_verified_package(tmp_path, "4.2.1") is verified
+        assert spark_layout.has_verified_spark_in_cache(tmp_path, "4.2.1") is verified
     package.write_bytes(b"damaged")
-    assert not spark_layout.has_verified_package(tmp_path, "4.2.1")
+    assert not spark_layout.has_verified_spark_in_cache(tmp_path, "4.2.1")

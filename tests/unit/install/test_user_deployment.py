@@ -174,7 +174,7 @@ def test_a_run_replaces_only_the_revoked_token_on_the_hosts(subject: str) -> Non
 
     def run() -> dict[str, Any]:
         chosen = deploy(first | {"revocations": json.dumps(list(map(codec.encode, known.values())))})
-        files = json.loads(user_files.build_module_arguments(defaultdict(str, {"__sparkd_secrets": chosen}))["content"])["files"]
+        files = json.loads(user_files.module_arguments_with_users(defaultdict(str, {"__sparkd_secrets": chosen}))["content"])["files"]
         found = [chosen["operator_token"], chosen["viewer_token"], *(one["token"].strip() for one in files.values())]
         return {one.subject: one for one in (auth.verify_token_against_users(token, key, listed).credential for token in found)}
 
@@ -251,12 +251,12 @@ def test_a_revocation_lists_the_work_of_that_user_and_needs_all_masters(change: 
     first = deploy()
     before, after = [first["users"].strip()], deploy(first, **change)["users"]
     names = user_changes.find_revoked_users(before, after)
-    assert user_changes.describe_lost_work(names, [{}, LEADER]).partition("work: ")[2].rstrip(".") == lost
-    assert ("unknown" in user_changes.describe_lost_work(names, [{"status": "STANDBY"}])) == bool(lost)
-    user_changes.require_all_masters(before, first["users"], ["m2"])
-    user_changes.require_all_masters(before, after, [])
+    assert user_changes.describe_revoked_users_work(names, [{}, LEADER]).partition("work: ")[2].rstrip(".") == lost
+    assert ("unknown" in user_changes.describe_revoked_users_work(names, [{"status": "STANDBY"}])) == bool(lost)
+    user_changes.require_all_masters_for_change(before, first["users"], ["m2"])
+    user_changes.require_all_masters_for_change(before, after, [])
     with pytest.raises(ValueError, match="does not include m2"):
-        user_changes.require_all_masters([after, *before], after, ["m2"])
+        user_changes.require_all_masters_for_change([after, *before], after, ["m2"])
 
 
 def test_an_operator_has_the_connect_token_without_a_grant() -> None:
@@ -267,7 +267,7 @@ def test_an_operator_has_the_connect_token_without_a_grant() -> None:
 def test_a_former_connect_client_causes_a_warning_until_the_token_changes() -> None:
     first = deploy()
     changes = (USERS, {"ada": SUBMITTER}, {"spark-connect": {"generation": 1}}, {"bob": USERS["bob"] | {"generation": 1}})
-    warnings = [user_changes.connect_token_warning([first["users"]], deploy(first, users)["users"]) for users in changes]
+    warnings = [user_changes.unrevoked_connect_token_warning([first["users"]], deploy(first, users)["users"]) for users in changes]
     assert ["that bob had" in warning for warning in warnings] == [False, True, False, True]
 
 
@@ -276,7 +276,7 @@ def test_a_bundle_has_only_the_secrets_of_its_user() -> None:
     own = secrets(chosen)
 
     def granted(name: str, role: str = "operator") -> tuple[str, str, str]:
-        found = access.resolve_user_access(name, role, chosen["users"])
+        found = access.select_user_role_and_secrets(name, role, chosen["users"])
         return found.role, found.secret, found.connect
 
     assert granted("ada") == ("submitter", own["ada"], "") and granted("bob") == ("submitter", own["bob"], own["spark-connect"])
@@ -291,7 +291,7 @@ def test_a_bundles_token_is_kept_until_the_users_secret_changes() -> None:
     second = deploy(first, {"dan": {"role": "operator", "generation": 1}})
 
     def issued(current: str, chosen: dict[str, Any] | None) -> str:
-        user = access.resolve_user_access("dan", "operator", chosen["users"]).user if chosen else None
+        user = access.select_user_role_and_secrets("dan", "operator", chosen["users"]).user if chosen else None
         return str(tokens.reuse_or_issue_token(current, first["rest"], {"sub": "dan", "role": "operator"}, [], 0, user))
 
     plain = issued("", None)
@@ -317,7 +317,7 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
         "cluster_is_worker",
     )
     variables = {"__sparkd_secrets": chosen, "spark_submit_group": "submit"}
-    given = user_files.build_module_arguments(dict.fromkeys(names, "") | variables, "a b\n", "token")
+    given = user_files.module_arguments_with_users(dict.fromkeys(names, "") | variables, "a b\n", "token")
     assert [entry["uid"] for entry in given["accounts"]] == [80000, 80001, 80002, 0, 80005] and given["retired"] == [80003]
     (tmp_path / "spark-gone").mkdir()
     accounts = [Account(**entry) for entry in given["accounts"]]
@@ -390,10 +390,10 @@ def test_an_account_is_created_once_and_never_takes_over_an_id_or_a_name() -> No
 
 
 def test_only_the_created_account_of_a_removed_user_is_locked_once() -> None:
-    ((*command, shell, name),) = job_accounts.account_lock_commands(host(), [1000, 70001, 70002])
+    ((*command, shell, name),) = job_accounts.removed_user_lock_commands(host(), [1000, 70001, 70002])
     assert (command, name) == (["usermod", "--expiredate", "1", "--shell"], "spark-ada")
     locked = pwd.struct_passwd((name, "x", 70001, 70001, COMMENT, "", shell))
-    assert job_accounts.account_lock_commands(job_accounts.Host(lambda _: locked, host().group, host().groups_of), [70001]) == []
+    assert job_accounts.removed_user_lock_commands(job_accounts.Host(lambda _: locked, host().group, host().groups_of), [70001]) == []
 
 
 def test_a_removed_account_leaves_the_jobs_group_and_a_users_account_leaves_the_submit_group() -> None:
@@ -457,7 +457,7 @@ def test_only_a_purge_deletes_accounts_and_only_created_accounts(run_module, pur
 def test_the_configuration_creates_the_accounts_and_withdraws_them_when_users_are_turned_off(separate, users):
     variables = defaultdict(str, {"cluster_secure": True, "spark_separate_users": separate, "__sparkd_secrets": deploy()})
     action = Mock(variables=variables, task_vars={"__preflight_host": {"facts": sample_facts(security={"user_files": True})}})
-    spark_configuration.ActionModule._sync_separate_users(action, [{"path": "/spark-defaults.conf", "content": "a b\n"}])
+    spark_configuration.ActionModule._sync_per_user_accounts_and_files(action, [{"path": "/spark-defaults.conf", "content": "a b\n"}])
     _, given = action.run_module.call_args.args
     assert {account["user"] for account in given.get("accounts", ())} == users
     assert json.loads(given.get("content", "{}")).get("defaults") == ("a b\n" if separate else None)

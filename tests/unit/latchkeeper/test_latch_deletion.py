@@ -45,7 +45,7 @@ def zookeeper():
 def election(zookeeper, monkeypatch):
     monkeypatch.setattr("kazoo.client.KazooClient", lambda **_: BlockingClient(zookeeper))
     monkeypatch.setattr(zk, "find_serving_servers", lambda *_: [("memory", 2181)])
-    monkeypatch.setattr(zk.fourletter, "tls_files", lambda: None)
+    monkeypatch.setattr(zk.fourletter, "find_client_tls_files", lambda: None)
     return zk.Election("memory:2181", "/spark", timeout_s=1.0)
 
 

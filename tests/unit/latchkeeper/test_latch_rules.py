@@ -11,12 +11,12 @@ from latchkeeper.record import Record
 from latchkeeper.rules import (
     LATE,
     Latch,
-    classify_recorded_process,
+    classify_master_liveness,
     driver_loss_error,
     election_order,
-    find_latch_of_sessions,
-    plan_fence,
+    find_latch_owned_by_sessions,
     plan_handover,
+    plan_latch_deletion,
     session_ids_for_addresses,
 )
 from probes.fourletter import parse_cons
@@ -31,18 +31,18 @@ def test_latches_are_ordered_by_sequence_number_not_uuid() -> None:
 
 
 def test_a_dead_leader_is_fenced_after_the_delay() -> None:
-    plan = plan_fence([STANDBY, LEADER], session=111, delay_s=2.0)
+    plan = plan_latch_deletion([STANDBY, LEADER], session=111, delay_s=2.0)
     assert (plan.nodes, plan.delay_s, plan.led) == ((LEADER,), 2.0, True)
 
 
 def test_a_dead_standby_is_fenced_immediately_without_affecting_the_leader() -> None:
-    plan = plan_fence([STANDBY, LEADER], session=-222, delay_s=2.0)
+    plan = plan_latch_deletion([STANDBY, LEADER], session=-222, delay_s=2.0)
     assert (plan.nodes, plan.delay_s, plan.led) == ((STANDBY,), 0.0, False)
 
 
 def test_latches_of_other_sessions_are_never_deleted() -> None:
-    assert plan_fence([STANDBY, LEADER], session=999, delay_s=2.0).nodes == ()
-    assert plan_fence([], session=111, delay_s=2.0).nodes == ()
+    assert plan_latch_deletion([STANDBY, LEADER], session=999, delay_s=2.0).nodes == ()
+    assert plan_latch_deletion([], session=111, delay_s=2.0).nodes == ()
 
 
 @dataclass
@@ -62,10 +62,10 @@ def test_sessions_by_address_and_port() -> None:
 
 
 def test_own_latch() -> None:
-    assert find_latch_of_sessions([LEADER, STANDBY], {111, 112}) == LEADER
-    assert find_latch_of_sessions([LEADER, STANDBY], {112}) is None
+    assert find_latch_owned_by_sessions([LEADER, STANDBY], {111, 112}) == LEADER
+    assert find_latch_owned_by_sessions([LEADER, STANDBY], {112}) is None
     newer = Latch("_c_1-latch-0000000012", owner=111, czxid=50, version=0)
-    assert find_latch_of_sessions([newer, LEADER], {111}) == newer
+    assert find_latch_owned_by_sessions([newer, LEADER], {111}) == newer
 
 
 @pytest.mark.parametrize(
@@ -79,7 +79,7 @@ def test_own_latch() -> None:
     ],
 )
 def test_verdict(record: Record | None, boot: str, start: int | None, result: str) -> None:
-    assert classify_recorded_process(record, boot, start) == result
+    assert classify_master_liveness(record, boot, start) == result
 
 
 PAGES = {"h2:8080": "STANDBY"}

@@ -21,14 +21,14 @@ def holder(pid):
 def test_relations_between_processes():
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process:
         parent, child = holder(os.getpid()), holder(process.pid)
-        assert processes.classify_lock_holder(child, parent) is Relation.ANCESTOR
-        assert processes.classify_lock_holder(parent, child) is Relation.UNRELATED
-        assert processes.classify_lock_holder(child, replace(parent, pid_started="earlier")) is Relation.ENDED
+        assert processes.lock_holder_process_relation(child, parent) is Relation.ANCESTOR
+        assert processes.lock_holder_process_relation(parent, child) is Relation.UNRELATED
+        assert processes.lock_holder_process_relation(child, replace(parent, pid_started="earlier")) is Relation.ENDED
         process.stdin.close()
         os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
-        assert processes.classify_lock_holder(parent, child) is Relation.ENDED
-    assert processes.classify_lock_holder(parent, child) is Relation.ENDED
-    assert processes.classify_lock_holder(parent, replace(child, controller_id="other")) is Relation.UNRELATED
+        assert processes.lock_holder_process_relation(parent, child) is Relation.ENDED
+    assert processes.lock_holder_process_relation(parent, child) is Relation.ENDED
+    assert processes.lock_holder_process_relation(parent, replace(child, controller_id="other")) is Relation.UNRELATED
 
 
 def test_a_controller_without_proc_uses_ps(monkeypatch):

@@ -57,7 +57,11 @@ def test_when_the_lock_is_lost(states, complete, expected):
 
 
 def test_the_order_does_not_depend_on_inventory_names():
-    assert rules.acquisition_order({"a": state(machine_id="2"), "z": state(machine_id="1"), "b": state(machine_id="2")}) == ["z", "a", "b"]
+    assert rules.hosts_in_locking_order({"a": state(machine_id="2"), "z": state(machine_id="1"), "b": state(machine_id="2")}) == [
+        "z",
+        "a",
+        "b",
+    ]
 
 
 def test_the_rejection_names_the_holder_and_the_options():

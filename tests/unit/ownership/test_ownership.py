@@ -116,7 +116,7 @@ def errors(host: Host, **variables: Any) -> list[str]:
 
 
 def claim(host: FakeHost, check: bool = False, **variables: Any) -> dict[str, Any]:
-    return host_ownership.claim_paths(host, request(**variables), check, host.systemctl)
+    return host_ownership.take_ownership_of_paths(host, request(**variables), check, host.systemctl)
 
 
 def destroy(host: FakeHost, *paths: str) -> dict[str, Any]:
@@ -342,7 +342,7 @@ def test_only_our_own_account_is_corrected(output: str, is_ours: bool | None, st
 
 def test_disabled_profile_keeps_its_syntax_and_other_settings() -> None:
     text = 'if true; then export SPARK_HOME=/old A=1\nfi\nexport PATH="$SPARK_HOME/bin:/keep:$SPARK_HOME/sbin"\n'
-    rewritten = profiles.rewrite_conflicting_settings(text, "/home/a", lambda _, value: value.startswith("/old")).text
+    rewritten = profiles.disable_conflicting_settings(text, "/home/a", lambda _, value: value.startswith("/old")).text
     shell = ["/bin/sh", "-c", f'{rewritten}echo "$SPARK_HOME|$A|$PATH"']
     assert subprocess.run(shell, capture_output=True, text=True, check=True, env={}).stdout == "|1|/keep\n"
 
@@ -369,7 +369,7 @@ def test_diff_hides_the_previous_content_of_a_private_file(tmp_path: Path) -> No
 
 
 def test_a_configuration_file_that_the_host_does_not_need_is_not_claimed_again(host: FakeHost) -> None:
-    host_ownership.claim_paths(host, request(), False)
+    host_ownership.take_ownership_of_paths(host, request(), False)
     stored = record.load(host.path_under_root(record.FILE))
     stored.owned.remove("/etc/spark/daemon-secrets.opts")
     record.save(stored, host.path_under_root(record.FILE))

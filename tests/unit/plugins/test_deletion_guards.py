@@ -109,13 +109,13 @@ class TestMasterDirectories:
     @pytest.mark.parametrize(("name", "check"), [("unrelated", False), ("cluster.secret", True)])
     def test_the_secrets_directory_stays_without_our_secrets_and_in_check_mode(self, secure, opened, name, check):
         file = create(secure.secrets_dir / name)
-        master_state.remove_secure_layout(secure, opened, check)
+        master_state.remove_secure_master_directories(secure, opened, check)
         assert file.exists()
 
     def test_remaining_state_is_kept(self, secure, opened):
         create(secure.secrets_dir / "cluster.secret")
         state = create(secure.state_dir / "recovery-sparkd/driver")
-        assert master_state.remove_secure_layout(secure, opened, check=False)
+        assert master_state.remove_secure_master_directories(secure, opened, check=False)
         assert state.exists()
 
     def test_a_mounted_recovery_directory_is_not_moved(self, secure, opened, monkeypatch):
@@ -222,13 +222,13 @@ class TestLab:
         podman.list_networks.return_value = [{"name": "other", "labels": labels, "subnets": [{"subnet": "192.0.2.0/24"}]}]
         module = Mock(params={"name": "lab", "subnet": "192.0.2.0/24"}, check_mode=False, run_command=Mock(return_value=(0, "", "")))
         with pytest.raises(LabError):
-            lab_network.remove_obsolete_networks(module=module, podman=podman, wanted=True)
+            lab_network.remove_lab_or_conflicting_networks(module=module, podman=podman, wanted=True)
         assert not any("rm" in call.args for call in podman.call_args_list)
 
     def test_only_the_containers_of_this_lab_are_removed(self):
         podman = Mock(side_effect=lambda *words: "ours" if f"label={LABEL_LAB}=lab" in words else "ours theirs")
         podman.list_networks.return_value = []
-        lab_network.remove_obsolete_networks(
+        lab_network.remove_lab_or_conflicting_networks(
             module=Mock(params={"name": "lab", "lab": "lab"}, check_mode=False), podman=podman, wanted=False
         )
         podman.remove_containers.assert_called_once_with("ours")

@@ -159,7 +159,7 @@ def test_a_host_remounts_its_cgroups_only_with_version_1(version, remounts):
 def test_a_failing_sandbox_is_reported_with_its_journal() -> None:
     podman = lab.Podman(lambda argv: (226, "", "") if "systemd-run" in argv else (0, "Failed at step NAMESPACE", ""))
     with pytest.raises(lab.LabError, match=r"(?s)spark82 cannot start.*AppArmor.*NAMESPACE"):
-        lab.check_systemd_sandbox(podman, "spark82", "admin")
+        lab.require_systemd_sandbox(podman, "spark82", "admin")
 
 
 @pytest.mark.parametrize(
@@ -172,7 +172,7 @@ def test_a_failing_sandbox_is_reported_with_its_journal() -> None:
 )
 def test_an_unreachable_repository_is_reported_with_its_likely_cause(rules: str, advice: str) -> None:
     def warning(failed_url: str) -> str:
-        return lab.check_apt_repository_access(lambda argv: (0, failed_url if argv[0] == "podman" else rules, ""), "spark82", 5)
+        return lab.probe_apt_repository(lambda argv: (0, failed_url if argv[0] == "podman" else rules, ""), "spark82", 5)
 
     assert warning("") == ""
     assert advice in warning("http://mirror/InRelease\n").partition("http://mirror/InRelease")[2]

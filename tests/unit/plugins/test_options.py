@@ -30,7 +30,7 @@ script = project.script("generate")
     ],
 )
 def test_what_goes_past_it_is_found(template: str, found: set[str]) -> None:
-    assert script.past(template, {"go", "amount"}) == found
+    assert script.variables_read_without_conversion(template, {"go", "amount"}) == found
 
 
 @pytest.mark.parametrize("place", ["roles/thing/tasks/main.yml", "playbooks/go.yml", "site.yml"])
@@ -43,7 +43,7 @@ def test_a_condition_that_goes_past_it_is_found(tmp_path: Path, place: str) -> N
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert script.unconverted_reads(tmp_path) == [f"{place}: go is read without type conversion; use cluster_option.go"]
+    assert script.type_conversion_problems(tmp_path) == [f"{place}: go is read without type conversion; use cluster_option.go"]
 
 
 @pytest.mark.parametrize(

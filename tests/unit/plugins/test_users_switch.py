@@ -34,9 +34,9 @@ def create(path: Path, text: str = "") -> Path:
 def test_scheduled_commands_of_the_account_are_rejected_and_kept(tmp_path: Path, name: str) -> None:
     for other in ("crontabs/root", "atjobs/a02"):
         create(tmp_path / "var/spool/cron" / other)
-    assert not users_switch.account_problems(account(tmp_path), tmp_path)
+    assert not users_switch.account_switch_blockers(account(tmp_path), tmp_path)
     os.chown(path := create(tmp_path / "var" / name), UID, UID)
-    (problem,) = users_switch.account_problems(account(tmp_path), tmp_path)
+    (problem,) = users_switch.account_switch_blockers(account(tmp_path), tmp_path)
     assert f"mv --backup=numbered {path} /root/" in problem and path.exists()
 
 
@@ -44,7 +44,7 @@ def test_scheduled_commands_of_the_account_are_rejected_and_kept(tmp_path: Path,
 def test_the_account_with_which_ansible_logs_in_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, how: str) -> None:
     monkeypatch.setenv("SUDO_UID", str(UID if how == "sudo" else 1))
     create(tmp_path / "proc/self/loginuid", str(UID if how == "su" else 1))
-    (problem,) = users_switch.account_problems(account(tmp_path, 0 if how == "root" else UID), tmp_path)
+    (problem,) = users_switch.account_switch_blockers(account(tmp_path, 0 if how == "root" else UID), tmp_path)
     assert "ansible_user" in problem
 
 
@@ -77,7 +77,7 @@ def test_start_up_files_are_saved_and_replaced_until_none_returns(tmp_path: Path
         return len(kills) != 2 or bool(create(home / ".bashrc", "again"))
 
     monkeypatch.setattr(users_switch, "kill_user_processes", kill_all)
-    saved = Path(users_switch.reset_account(account(home, os.geteuid()), tmp_path / "skel"))
+    saved = Path(users_switch.kill_processes_and_reset_dotfiles(account(home, os.geteuid()), tmp_path / "skel"))
     assert {str(path.relative_to(home)): path.read_text() for path in home.rglob("*") if path.is_file()} == {
         ".bashrc": "../skel/.bashrc",
         ".aws/credentials": ".aws/credentials",
@@ -89,7 +89,7 @@ def test_start_up_files_are_saved_and_replaced_until_none_returns(tmp_path: Path
     assert len(kills) == 3
     monkeypatch.setattr(users_switch, "kill_user_processes", lambda _: False)
     with pytest.raises(OSError, match="keep returning"):
-        users_switch.reset_account(account(home, os.geteuid()))
+        users_switch.kill_processes_and_reset_dotfiles(account(home, os.geteuid()))
 
 
 def test_the_switch_checks_before_it_changes_a_host_and_resets_after_the_stop() -> None:
@@ -111,9 +111,9 @@ def test_only_a_real_run_without_problems_resets_the_account(tmp_path, monkeypat
     module, reset = Mock(params={"user": "spark", "warehouse": ""}, check_mode=check_mode), Mock()
     monkeypatch.setattr(pwd, "getpwnam", lambda _: account(tmp_path))
     monkeypatch.setattr(users_switch, "AnsibleModule", lambda **_: module)
-    monkeypatch.setattr(users_switch, "account_problems", lambda _: after if reset.called else before)
+    monkeypatch.setattr(users_switch, "account_switch_blockers", lambda _: after if reset.called else before)
     monkeypatch.setattr(users_switch, "warehouse_problems", lambda _: warehouse)
-    monkeypatch.setattr(users_switch, "reset_account", reset)
+    monkeypatch.setattr(users_switch, "kill_processes_and_reset_dotfiles", reset)
     monkeypatch.delattr(users_switch, "kill_user_processes")
     users_switch.main()
     assert (reset.call_count, module.fail_json.called) == (resets, bool(before or after or warehouse))

@@ -165,7 +165,7 @@ async def test_an_expired_peer_certificate_is_reported_after_its_renewal(
 ) -> None:
     authority, context = Authority(host), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(authority.issue("server", days=days))
-    monkeypatch.setattr(zookeeper_state, "tls_files", lambda: (authority.file, None))
+    monkeypatch.setattr(zookeeper_state, "find_client_tls_files", lambda: (authority.file, None))
     monkeypatch.setattr(zookeeper_state, "has_outdated_config", lambda _: True)
     monkeypatch.setattr(zookeeper_state, "read_certificate_expiries", lambda: [{"not_after": 2**40 if renewed else 0}])
     async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=context) as server:

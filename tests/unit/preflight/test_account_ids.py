@@ -83,5 +83,5 @@ def test_the_probe_reads_ids_holders_and_network_mounts(tmp_path):
 @pytest.mark.parametrize("account", account_ids.ALL)
 @pytest.mark.parametrize(("number", "name"), [(1, "daemon"), (1_234_567, "")])
 def test_the_holder_of_an_id_is_found(account, number, name):
-    done = subprocess.run(["sh", "-c", account_ids.id_owner_query(account, number)], capture_output=True, text=True)
+    done = subprocess.run(["sh", "-c", account_ids.id_owner_lookup_command(account, number)], capture_output=True, text=True)
     assert account_ids.parse_id_owner(f"Welcome\n{done.stdout}", number) == name

@@ -182,4 +182,4 @@ def test_securing_an_open_cluster_stops_zookeeper_even_if_it_has_tls():
     facts = {MASTER: master(secure=False)}
     facts[MASTER]["security"]["zookeeper_tls"] = True
     assert security_switch.turns_security_on(needs({"cluster_secure": True}), facts)
-    assert security_switch.find_required_switch(needs({"cluster_secure": True}), facts).stops_zookeeper
+    assert security_switch.find_change_needing_cluster_stop(needs({"cluster_secure": True}), facts).stops_zookeeper

@@ -76,7 +76,7 @@ def test_equal_default_addresses_are_rejected() -> None:
     ],
 )
 def test_the_order_comes_from_the_deployed_files(tmp_path: Path, masters: dict[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(network_probe, "can_bind", bool)  # The names must not be looked up in DNS.
+    monkeypatch.setattr(network_probe, "is_own_non_loopback_address", bool)  # The names must not be looked up in DNS.
     files = {
         "etc/hosts": "# BEGIN spark-ha\n10.0.0.2 B\n10.0.0.1 a\n# END spark-ha\n",
         "conf/workers": "# Ansible managed.\nB\nremoved\na\n",

@@ -97,7 +97,7 @@ def test_one_worker_must_offer_both_memory_and_cores(cores: int, warnings: int) 
 
 def test_the_hardware_limits_workers_without_a_configured_size() -> None:
     cluster = inventory(everyone={"spark_defaults": {"spark.executor.memory": "8g"}})
-    needs = {host: {"sizes": defaults.build_sizes_request(cluster, host)} for host in cluster.host_names}
+    needs = {host: {"sizes": defaults.collect_size_settings(cluster, host)} for host in cluster.host_names}
     small, large = ({"facts": {"memory_mb": size, "cores": 4}} for size in (8192, 16384))
     assert "7168 MiB" in one(defaults.check_sizes_against_hardware(needs, {"spark83": small, "spark84": small})).problem
     assert (

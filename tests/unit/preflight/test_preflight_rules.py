@@ -528,7 +528,7 @@ def test_a_single_typo_is_recognized(name: str, data: st.DataObject) -> None:
             ]
         )
     )
-    assert preflight_model.correct_typo(typo, SPECS) is not None
+    assert preflight_model.find_typo_correction(typo, SPECS) is not None
 
 
 PORTS = [
@@ -574,7 +574,7 @@ def test_invalid_connect_strings(text: str) -> None:
 def test_every_default_is_accepted() -> None:
     for name, spec in SPECS.items():
         if name in PLAIN:
-            assert preflight_values.check_value(name, PLAIN[name], spec) is None, name
+            assert preflight_values.find_variable_value_problem(name, PLAIN[name], spec) is None, name
 
 
 def test_listeners_name_variables_that_exist() -> None:

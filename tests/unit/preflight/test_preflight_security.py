@@ -228,7 +228,7 @@ def test_the_range_must_fit_the_largest_worker(configured: int, measured: int, f
 def test_the_masters_id_and_name_must_belong_together(name: str, number: int, fix: str) -> None:
     needs = {"m": {"security": {"account": {"name": name, "id": number}}}}
     found = list(
-        security.check_master_account_ids(
+        security.check_master_account_conflicts(
             needs, {"m": {"security": {"accounts": security_probe.find_accounts_by_name_or_id(name, number)}}}
         )
     )

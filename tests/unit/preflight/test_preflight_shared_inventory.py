@@ -33,7 +33,7 @@ def test_the_plan_lists_shared_requirements_once() -> None:
     small, large = planned(10), planned(100)
     assert large["profiles"] == small["profiles"]
     assert json.dumps(large).count("w099") == 2
-    arguments = requirements.probe_arguments(requirements.host_requirements(large, "w007"))
+    arguments = requirements.build_host_probe_arguments(requirements.host_requirements(large, "w007"))
     assert len(arguments["names"]) == 103
     assert arguments["ports"] == [8081]
 

@@ -8,7 +8,7 @@ import pytest
 from inventories import LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import non_default_sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import queues as preflight_queues
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
@@ -87,9 +87,9 @@ def test_shares_that_look_like_fractions_cause_a_warning(guarantee: Any, maximum
 
 def test_the_settings_for_users_reach_the_master() -> None:
     policy = policy_of(
-        format_java_options(sparkd_options({"spark_max_queued_drivers_per_user": 9, "spark_users_take_turns": True}, "master"))
+        format_java_options(non_default_sparkd_options({"spark_max_queued_drivers_per_user": 9, "spark_users_take_turns": True}, "master"))
     )
     assert (policy.max_queued_per_user, policy.users_take_turns, policy.queues) == (9, True, (Queue("default", 100),))
-    assert not sparkd_options({"spark_max_queued_drivers_per_user": 0, "spark_users_take_turns": False}, "master")
+    assert not non_default_sparkd_options({"spark_max_queued_drivers_per_user": 0, "spark_users_take_turns": False}, "master")
     found = one(preflight_rules.run_inventory_checks(inventory(LAB, {"spark_max_queued_drivers_per_user": -1, "spark_daemons": "sparkd"})))
     assert found.variable.startswith("spark_max_queued_drivers_per_user") and not found.warning

@@ -179,6 +179,6 @@ def test_the_accessors_return_a_complete_result() -> None:
     planned = complete(results.InventoryResult, {})
     verdict = complete(results.VerdictResult, {})
     variables = {"__preflight_inventory": planned, "__preflight_verdict": verdict, "__preflight_host": {"facts": sample_facts()}}
-    assert probe_results.inventory_result_with_facts(variables) is planned
+    assert probe_results.latest_inventory_validation(variables) is planned
     assert probe_results.preflight_verdict_result(variables) is verdict
     assert probe_results.host_facts(variables) == sample_facts()

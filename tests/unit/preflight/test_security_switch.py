@@ -94,7 +94,7 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, boo
 def test_which_changes_stop_the_cluster_and_the_ensemble(tmp_path: Path, case: str) -> None:
     variables, files, expected = CASES[case]
     needs, facts = cluster(tmp_path, variables, **files)
-    switch = security_switch.find_required_switch(needs, facts)
+    switch = security_switch.find_change_needing_cluster_stop(needs, facts)
     assert (switch and (switch.variable, switch.stops_zookeeper)) == expected
     assert security_switch.may_enable_separate_users(switch, needs) == case.startswith("users on")
     assert security_switch.enables_separate_users(needs, facts) == (case in ("users on", "users on, resumed"))

@@ -9,7 +9,7 @@ from inventories import one
 from secure_inventories import problems
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import non_default_sparkd_options
 from sparkd.config.loader import ConfigError, load_master_settings
 from sparkd.settings import OidcSettings
 
@@ -28,9 +28,9 @@ def test_variables_reach_the_master(tmp_path: Path) -> None:
     def load(properties: dict) -> OidcSettings | None:
         return load_master_settings(["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": format_java_options(properties)}).oidc
 
-    assert problems(**VARIABLES) == [] and sparkd_options(VARIABLES, "worker") == {}
+    assert problems(**VARIABLES) == [] and non_default_sparkd_options(VARIABLES, "worker") == {}
     (tmp_path / "users").touch(0o600)
-    options, users = sparkd_options(VARIABLES, "master"), {"spark.sparkd.web.usersFile": str(tmp_path / "users")}
+    options, users = non_default_sparkd_options(VARIABLES, "master"), {"spark.sparkd.web.usersFile": str(tmp_path / "users")}
     issuer, groups = VARIABLES["spark_oidc_issuer"], (("All Staff", "/guests"), ("ops",))
     assert load(options | users) == OidcSettings(issuer, "spark", "sub", "roles", *groups, Path("/etc/company.pem"))
     assert load(users) is None

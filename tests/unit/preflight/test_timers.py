@@ -28,7 +28,7 @@ SPARKD = {"spark_daemons": "sparkd", "spark_rest_enabled": True}
 )
 def test_only_sparkd_masters_with_a_store_get_the_backup_timer(group, daemons, mode, expected):
     variables = {"spark_backup_timer": True, "spark_daemons": daemons, "spark_recovery_mode": mode}
-    assert ("spark-backup.timer" in claims.spark_units(variables.get, [group])) is expected
+    assert ("spark-backup.timer" in claims.spark_units_for_groups(variables.get, [group])) is expected
 
 
 def test_a_backup_timer_without_effect_causes_a_warning():
@@ -38,7 +38,7 @@ def test_a_backup_timer_without_effect_causes_a_warning():
 
 def test_the_timer_of_a_stopped_master_is_only_enabled():
     state = timers.parse_state("spark-master.service ActiveState=inactive\r\n")
-    assert timers.start_commands(state, [service_definitions.BACKUP_TIMER]) == [["enable", "spark-backup.timer"]]
+    assert timers.enable_and_start_commands(state, [service_definitions.BACKUP_TIMER]) == [["enable", "spark-backup.timer"]]
 
 
 def test_a_backup_that_is_being_retried_is_not_a_change():
@@ -47,7 +47,7 @@ def test_a_backup_that_is_being_retried_is_not_a_change():
         "spark-backup.timer ActiveState=active UnitFileState=enabled\r\n"
         "spark-backup.service ActiveState=activating UnitFileState=static\r\n"
     )
-    assert timers.start_commands(state, [service_definitions.BACKUP_TIMER]) == []
+    assert timers.enable_and_start_commands(state, [service_definitions.BACKUP_TIMER]) == []
 
 
 @pytest.mark.parametrize("url", [URL, f"{URL}\n", "", None])

@@ -95,7 +95,7 @@ def undefined(root: Path) -> list[str]:
         mine = {relative.parts[1]} if relative.parts[0] == "roles" else renders(path, root)
         roles = {*mine, "cluster"} if mine and relative != expressions.OPTIONS_FILE else set(own)
         known = everywhere.union(*(own.get(role, set()) for role in roles))
-        texts = [path.read_text()] if path.suffix == ".j2" else expressions.templates(tasks.get(path) or load(path))
+        texts = [path.read_text()] if path.suffix == ".j2" else expressions.extract_jinja_templates(tasks.get(path) or load(path))
         found += [f"{relative}: {name}" for name in sorted(set().union(*map(read, texts)) - known)]
     return found
 

@@ -29,17 +29,17 @@ def some(**more: object) -> Drill:
 
 
 def test_generated_tables_are_current() -> None:
-    assert script.written(LIST, DRILLS) == LIST, "run scripts/drill-table"
-    assert script.checks_page(DRILLS) == (ROOT / "docs/reference/drill-checks.md").read_text(), "run scripts/drill-table"
+    assert script.render_drill_list_page(LIST, DRILLS) == LIST, "run scripts/drill-table"
+    assert script.render_checks_page(DRILLS) == (ROOT / "docs/reference/drill-checks.md").read_text(), "run scripts/drill-table"
 
 
 def test_missing_table_marker_raises_an_error() -> None:
     with pytest.raises(ValueError, match="no markers for drills"):
-        script.written(LIST.replace("<!-- drills: written", "<!-- other: written"), DRILLS)
+        script.render_drill_list_page(LIST.replace("<!-- drills: written", "<!-- other: written"), DRILLS)
 
 
 def test_checks_table_lists_every_threshold() -> None:
-    reported = set(re.findall(r"`drill_(max_\w+)`", script.checks_table(DRILLS)))
+    reported = set(re.findall(r"`drill_(max_\w+)`", script.render_checks_table(DRILLS)))
     assert {name for name in DEFAULTS["sparkd"] if not name.startswith("max_median_")} == reported
 
 
@@ -62,7 +62,7 @@ def test_checks_table_lists_every_threshold() -> None:
     ],
 )
 def test_requirements_are_described(drill: Drill, output: str) -> None:
-    assert script.needs(drill) == output
+    assert script.describe_drill_requirements(drill) == output
 
 
 OWN = {"sparkd": {"max_failover_s": Timeout(2, sessions=1)}, "apache": {"max_failover_s": None}}
@@ -78,11 +78,11 @@ OWN = {"sparkd": {"max_failover_s": Timeout(2, sessions=1)}, "apache": {"max_fai
     ],
 )
 def test_failover_column_shows_the_threshold(drill: Drill, sparkd: str, apache: str) -> None:
-    assert [script.bound(drill, kind) for kind in ("sparkd", "apache")] == [sparkd, apache]
+    assert [script.format_failover_threshold(drill, kind) for kind in ("sparkd", "apache")] == [sparkd, apache]
 
 
 def test_every_scenario_of_sparks_own_test_has_a_drill() -> None:
-    table = script.spark_table(DRILLS)
+    table = script.render_spark_scenario_table(DRILLS)
     rows = table.splitlines()[2:]
     assert len(rows) == 7
     assert [row for row in rows if row.endswith("| none |")] == []
@@ -90,7 +90,7 @@ def test_every_scenario_of_sparks_own_test_has_a_drill() -> None:
 
 def test_unknown_spark_scenario_is_rejected() -> None:
     with pytest.raises(ValueError, match="a_drill: Spark's test has no scenario 'rolling'"):
-        script.spark_table({"a_drill": some(spark_test="rolling")})
+        script.render_spark_scenario_table({"a_drill": some(spark_test="rolling")})
 
 
 def test_every_drill_for_real_clusters_has_a_disruption_level() -> None:

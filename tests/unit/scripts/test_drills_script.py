@@ -52,10 +52,10 @@ class Recorder(script.Runner):  # type: ignore[misc, name-defined]
         self.calls: list[str] = []
         self.output: list[str] = []
 
-    def say(self, text: str) -> None:
+    def print_line(self, text: str) -> None:
         self.output.append(text)
 
-    def play(self, log: str, *arguments: str) -> bool:
+    def run_playbook(self, log: str, *arguments: str) -> bool:
         line = " ".join(arguments)
         self.calls.append(line)
         (self.reports / f"{log}.log").write_text("what ansible said\n")
@@ -69,29 +69,29 @@ class Recorder(script.Runner):  # type: ignore[misc, name-defined]
                 directory.mkdir()
                 good = good and verdict == "passed"
                 (directory / "report.json").write_text(json.dumps(report_of(name, verdict)))
-        self.progress()
+        self.print_new_verdicts()
         return good
 
 
 def test_all_drills_run_by_default() -> None:
-    assert [one.name for one in script.chosen(SOME, [], [])] == list(SOME)
+    assert [one.name for one in script.select_drills(SOME, [], [])] == list(SOME)
 
 
 def test_names_and_tags_are_combined() -> None:
-    assert [one.name for one in script.chosen(SOME, ["no_recovery"], ["quick"])] == ["leader_kill", "standby_kill", "no_recovery"]
-    assert [one.name for one in script.chosen(SOME, [], ["masters"])] == ["standby_kill", "rolling_outage"]
-    assert [one.name for one in script.chosen(SOME, [], ["single"])] == ["filesystem_stop"]
+    assert [one.name for one in script.select_drills(SOME, ["no_recovery"], ["quick"])] == ["leader_kill", "standby_kill", "no_recovery"]
+    assert [one.name for one in script.select_drills(SOME, [], ["masters"])] == ["standby_kill", "rolling_outage"]
+    assert [one.name for one in script.select_drills(SOME, [], ["single"])] == ["filesystem_stop"]
 
 
 def test_unknown_drill_or_tag_is_rejected_with_the_valid_choices() -> None:
     with pytest.raises(ValueError, match=r"unknown drill 'leader_kil'; choose from: .*leader_kill"):
-        script.chosen(SOME, ["leader_kil"], [])
+        script.select_drills(SOME, ["leader_kil"], [])
     with pytest.raises(ValueError, match=r"tag 'worker'; valid tags: control, lab, lab3, leader, masters, none, quick"):
-        script.chosen(SOME, [], ["worker"])
+        script.select_drills(SOME, [], ["worker"])
 
 
 def test_drill_is_skipped_for_an_unsupported_implementation() -> None:
-    found = {kind: {d.name: names for d, names in script.by_deployment(SOME.values(), kind)} for kind in ("sparkd", "apache")}
+    found = {kind: {d.name: names for d, names in script.group_drills_by_deployment(SOME.values(), kind)} for kind in ("sparkd", "apache")}
     assert found["sparkd"]["lab"] == ["leader_kill", "standby_kill", "driver_supervise"]
     assert found["apache"]["lab"] == ["leader_kill", "standby_kill"]
     assert list(found["apache"]) == ["lab", "lab3", "single", "none"]
@@ -99,7 +99,7 @@ def test_drill_is_skipped_for_an_unsupported_implementation() -> None:
 
 def test_each_deployment_is_created_once_and_removed_before_the_next(tmp_path: Path) -> None:
     runner = Recorder(tmp_path)
-    outcome = script.run_kind(runner, "apache", list(SOME.values()), keep=False)
+    outcome = script.run_drills_for_implementation(runner, "apache", list(SOME.values()), keep=False)
     options = f"-e spark_daemons=apache -e drill_reports={tmp_path}"
     small = "-e @scripts/lib/drill_cluster.yml"
     quick = f"{small} -e @scripts/lib/short_timeouts.yml"
@@ -125,7 +125,7 @@ def test_each_deployment_is_created_once_and_removed_before_the_next(tmp_path: P
 
 def test_hosts_are_recreated_if_the_preceding_deployment_did_not_run(tmp_path: Path) -> None:
     runner = Recorder(tmp_path)
-    script.run_kind(runner, "sparkd", [SOME["rolling_outage"]], keep=True)
+    script.run_drills_for_implementation(runner, "sparkd", [SOME["rolling_outage"]], keep=True)
     assert [call.split()[2] for call in runner.calls] == [
         "playbooks/lab/down.yml",
         "playbooks/lab/up.yml",
@@ -136,7 +136,7 @@ def test_hosts_are_recreated_if_the_preceding_deployment_did_not_run(tmp_path: P
 
 def test_failed_deployment_skips_only_its_own_drills(tmp_path: Path) -> None:
     runner = Recorder(tmp_path, fails=("inventory/lab site.yml",))
-    outcome = script.run_kind(runner, "sparkd", list(SOME.values()), keep=False)
+    outcome = script.run_drills_for_implementation(runner, "sparkd", list(SOME.values()), keep=False)
     assert outcome.broken == ["lab"]
     assert outcome.verdicts["leader_kill"] == "not run"
     assert outcome.verdicts["filesystem_stop"] == "passed"
@@ -145,18 +145,22 @@ def test_failed_deployment_skips_only_its_own_drills(tmp_path: Path) -> None:
 
 def test_failed_drill_is_reported_with_its_failed_check(tmp_path: Path) -> None:
     runner = Recorder(tmp_path, verdicts={"standby_kill": "failed"})
-    outcome = script.run_kind(runner, "sparkd", list(SOME.values()), keep=False)
+    outcome = script.run_drills_for_implementation(runner, "sparkd", list(SOME.values()), keep=False)
     assert outcome.verdicts["standby_kill"] == "failed"
     assert [line.split(maxsplit=1)[1] for line in runner.output if "standby_kill" in line] == ["FAILED: jobs failed: 2 of 9 failed"]
 
 
 def test_drill_without_a_report_does_not_pass(tmp_path: Path) -> None:
-    outcome = script.run_kind(Recorder(tmp_path, verdicts={"leader_kill": "silent"}), "sparkd", list(SOME.values()), keep=False)
+    outcome = script.run_drills_for_implementation(
+        Recorder(tmp_path, verdicts={"leader_kill": "silent"}), "sparkd", list(SOME.values()), keep=False
+    )
     assert outcome.verdicts["leader_kill"] == "no report"
 
 
 def test_failed_playbook_is_reported_even_if_its_drills_passed(tmp_path: Path) -> None:
-    outcome = script.run_kind(Recorder(tmp_path, fails=("all.yml --tags rolling_outage",)), "sparkd", list(SOME.values()), keep=False)
+    outcome = script.run_drills_for_implementation(
+        Recorder(tmp_path, fails=("all.yml --tags rolling_outage",)), "sparkd", list(SOME.values()), keep=False
+    )
     assert outcome.broken == ["lab3"]
 
 
@@ -208,8 +212,8 @@ def test_control_characters_from_hosts_do_not_reach_the_terminal(tmp_path: Path,
     failed_report = report_of("leader_kill", "failed")
     failed_report["checks"][0]["why"] = "2 of 9 failed\x1b]0;x\x07\nPASSED"
     (tmp_path / "leader_kill-1" / "report.json").write_text(json.dumps(failed_report))
-    runner.progress()
-    runner.tail("sparkd-lab")
+    runner.print_new_verdicts()
+    runner.print_log_tail("sparkd-lab")
     output = capsys.readouterr().out
     assert not {"\x1b", "\x07"} & set(output)
     assert "        \N{REPLACEMENT CHARACTER}[2Jall is well\n" in output and "2 of 9 failed" in output

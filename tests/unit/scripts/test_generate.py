@@ -29,7 +29,7 @@ def _roles(root: Path, option: str, tasks: str = "x: '{{ thing_a }}'") -> list[o
 def test_the_check_passes_and_the_defaults_parse_as_declared() -> None:
     assert script.main(["--check"]) == 0
     for role in script.read_roles():
-        assert (yaml.safe_load(script.defaults_file(role)) or {}) == role.defaults
+        assert (yaml.safe_load(script.render_role_defaults_file(role)) or {}) == role.defaults
 
 
 @pytest.mark.parametrize(
@@ -42,14 +42,14 @@ def test_the_check_passes_and_the_defaults_parse_as_declared() -> None:
     ],
 )
 def test_each_mistake_is_reported(tmp_path: Path, option: str, tasks: str, complaint: str) -> None:
-    (found,) = script.problems(_roles(tmp_path, option, tasks), tmp_path)
+    (found,) = script.variable_declaration_problems(_roles(tmp_path, option, tasks), tmp_path)
     assert complaint in found
 
 
 def test_computed_defaults_are_shown(tmp_path: Path) -> None:
     roles = _roles(tmp_path, "description: Either a | b.\n    default: !unsafe '{{ thing_b | default(1) }}'")
-    assert not list(script.problems(roles, tmp_path))
-    assert "| `thing_a` | str | `{{ thing_b \\| default(1) }}` |  | Either a \\| b. |" in script._table(roles[0])
+    assert not list(script.variable_declaration_problems(roles, tmp_path))
+    assert "| `thing_a` | str | `{{ thing_b \\| default(1) }}` |  | Either a \\| b. |" in script._render_variables_table(roles[0])
     assert "### `thing_a`\n\nEither a | b.\n\nType: str · Default: `{{ thing_b | default(1) }}`\n" in script.variables_page(roles)
 
 
@@ -72,8 +72,8 @@ def test_the_command_reference_has_every_option(command: str, capsys: pytest.Cap
 
 
 def test_the_command_reference_does_not_depend_on_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    expected = script.commands_block()
+    expected = script.render_command_reference()
     for name, value in {"COLUMNS": "30", "FORCE_COLOR": "1", "HOME": "/other", "SPARK_HOME": "/other", "SPARKD_TOKEN_FILE": "/t"}.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr("os.cpu_count", lambda: 123)
-    assert script.commands_block() == expected
+    assert script.render_command_reference() == expected

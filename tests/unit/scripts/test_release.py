@@ -37,7 +37,7 @@ def test_collection_and_sparkd_have_the_same_version(capsys: pytest.CaptureFixtu
     ],
 )
 def test_remote_is_converted_to_a_web_url(location: str, url: str) -> None:
-    assert script.find_repository(location) == url
+    assert script.find_repository_url(location) == url
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_remote_is_converted_to_a_web_url(location: str, url: str) -> None:
 )
 def test_local_paths_and_credentials_are_rejected_without_printing_them(location: str) -> None:
     with pytest.raises(SystemExit, match="make release REPOSITORY=") as error:
-        script.find_repository(location)
+        script.find_repository_url(location)
     assert "private" not in str(error.value)
 
 
@@ -65,9 +65,9 @@ def test_repository_defaults_to_the_git_remote(tmp_path: Path, monkeypatch: pyte
     monkeypatch.setattr(script, "ROOT", tmp_path)
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
     with pytest.raises(SystemExit, match="no git remote named origin"):
-        script.find_repository("")
+        script.find_repository_url("")
     subprocess.run(["git", "remote", "add", "origin", "/srv/project"], cwd=tmp_path, check=True)
     with pytest.raises(SystemExit, match="origin is not an http or https URL"):
-        script.find_repository("")
+        script.find_repository_url("")
     subprocess.run(["git", "remote", "set-url", "origin", "https://example.org/project.git"], cwd=tmp_path, check=True)
-    assert script.find_repository("") == "https://example.org/project"
+    assert script.find_repository_url("") == "https://example.org/project"

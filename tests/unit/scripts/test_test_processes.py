@@ -20,7 +20,7 @@ processes = script("test-processes")
     ],
 )
 def test_the_count_follows_the_cores_and_the_memory(cores, memory_gib, expected):
-    counts = {name: processes.count_processes(kind, cores, memory_gib * processes.GIB) for name, kind in processes.KINDS.items()}
+    counts = {name: processes.choose_test_process_count(kind, cores, memory_gib * processes.GIB) for name, kind in processes.KINDS.items()}
     assert counts == expected
 
 

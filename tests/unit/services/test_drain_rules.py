@@ -13,7 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.action import worker_drain
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.drain_rules import (
     NAMES,
     describe_remaining_work,
-    describe_unapplied_request,
+    describe_unapplied_drain_request,
     has_running_work,
     reword_drain_error,
 )
@@ -56,7 +56,9 @@ def test_each_process_is_listed_with_what_will_happen_to_it() -> None:
 )
 def test_a_worker_that_ignores_the_request_fails_the_task(state: str, drained: bool, is_: str, output: str) -> None:
     answer = {**found(), "worker": "w", "state": is_, "drained": drained}
-    assert output in describe_unapplied_request(answer, state) and bool(output) == bool(describe_unapplied_request(answer, state))
+    assert output in describe_unapplied_drain_request(answer, state) and bool(output) == bool(
+        describe_unapplied_drain_request(answer, state)
+    )
     task = Task()
     task.action, task.args, task.check_mode, task.async_val = "worker_drain", {"state": state}, False, 0
     plugin = worker_drain.ActionModule(task, MagicMock(), MagicMock(), DataLoader(), MagicMock(), MagicMock())

@@ -12,7 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excer
     MAX_LINES,
     Start,
     build_log_excerpt,
-    log_lines_for_start,
+    log_lines_of_unit_start,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import read_configured_secrets
 
@@ -24,8 +24,8 @@ def entry(second: int, invocation: str, message: object) -> str:
 def test_only_lines_of_this_start_are_selected() -> None:
     entries = [(1, "x", "earlier"), (11, "old", "shutdown"), (12, "new", "first"), (13, "retry", list(b"second")), (14, "retry", None)]
     journal = "\n".join([*(entry(*fields) for fields in entries), "-- no JSON --"])
-    assert list(log_lines_for_start(journal, Start(10, previous="old"))) == ["first", "second"]
-    assert list(log_lines_for_start(journal, Start(20, current="new"))) == ["first"]
+    assert list(log_lines_of_unit_start(journal, Start(10, previous="old"))) == ["first", "second"]
+    assert list(log_lines_of_unit_start(journal, Start(20, current="new"))) == ["first"]
 
 
 def test_the_cause_survives_stack_traces_noise_and_repetition() -> None:

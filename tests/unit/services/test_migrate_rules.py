@@ -13,7 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migra
     Work,
     find_work_at_risk,
     format_migration_summary,
-    measure_leaderless_time,
+    measure_longest_leader_gap,
     migration_blocked_error,
 )
 
@@ -83,12 +83,12 @@ def observed(*spans: tuple[float, float, int]) -> list[str]:
 
 
 def test_the_gap_is_the_longest_time_without_a_leader() -> None:
-    found = measure_leaderless_time(parse_poll_history(observed((0, 10, 2), (24, 30, 0), (30, 60, 2)), ["h1"]), 2)
+    found = measure_longest_leader_gap(parse_poll_history(observed((0, 10, 2), (24, 30, 0), (30, 60, 2)), ["h1"]), 2)
     assert found.seconds == pytest.approx(14.06, abs=0.01)
     assert found.workers_back_s == pytest.approx(20.06, abs=0.01)
-    assert measure_leaderless_time(parse_poll_history(observed((0, 10, 2), (24, 60, 1)), ["h1"]), 2).workers_back_s is None
-    assert measure_leaderless_time(parse_poll_history(observed(), ["h1"]), 2) == Gap(None, None)
-    assert measure_leaderless_time(parse_poll_history(observed((20, 60, 2)), ["h1"]), 2) == Gap(None, None), (
+    assert measure_longest_leader_gap(parse_poll_history(observed((0, 10, 2), (24, 60, 1)), ["h1"]), 2).workers_back_s is None
+    assert measure_longest_leader_gap(parse_poll_history(observed(), ["h1"]), 2) == Gap(None, None)
+    assert measure_longest_leader_gap(parse_poll_history(observed((20, 60, 2)), ["h1"]), 2) == Gap(None, None), (
         "the leader was gone before the observation began"
     )
 

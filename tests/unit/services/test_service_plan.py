@@ -256,13 +256,13 @@ def test_hosts_that_left_a_group_or_run_other_daemons_join_temporary_groups() ->
 
     groups = {"spark_masters": ["m"], "spark_workers": ["w"]}
     survey = {"m": units(probes.MASTER, probes.WORKER), "w": units(probes.WORKER)}
-    assert probes.temporary_groups_by_host(survey, groups, "sparkd") == {"m": ["former_spark_workers"]}
+    assert probes.temporary_ansible_groups_by_host(survey, groups, "sparkd") == {"m": ["former_spark_workers"]}
     survey["w"] = units(probes.WORKER, daemons="apache")
-    assert probes.temporary_groups_by_host(survey, groups, "sparkd") == {
+    assert probes.temporary_ansible_groups_by_host(survey, groups, "sparkd") == {
         "m": ["former_spark_workers", "switching_daemons"],
         "w": ["switching_daemons"],
     }
-    assert probes.detect_daemon_switch(survey, "sparkd") == {"needed": True, "guarded": False, "other": "apache"}
+    assert probes.detect_implementation_switch(survey, "sparkd") == {"needed": True, "guarded": False, "other": "apache"}
 
 
 @pytest.mark.parametrize(
@@ -282,4 +282,4 @@ def test_hosts_that_left_a_group_or_run_other_daemons_join_temporary_groups() ->
 )
 def test_an_apache_standby_needs_a_latch(changed: dict, local: bool, ready: bool) -> None:
     election = {"mode": "ZOOKEEPER", "masters": 3, "latches": [{}, {}], "record": {"pid": 9}, "verdict": "process alive", "place": 2}
-    assert (safety.latch_problem(election | {"problem": ""} | changed, local) == "") == ready
+    assert (safety.standby_election_problem(election | {"problem": ""} | changed, local) == "") == ready

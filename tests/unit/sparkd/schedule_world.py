@@ -168,7 +168,7 @@ class World:
     def at(self, clock, day=1):
         """Set the clock, let the leader check its schedules once, and return the scheduled times of all runs so far."""
         self.set_clock(clock, day)
-        self.run(self.leader.schedules.process_all_schedules())
+        self.run(self.leader.schedules.record_results_and_start_due_runs())
         self.run(self.leader.barrier())
         return [run["scheduled_time"] for run in reversed(self.status()["runs"]) if run["driver_id"]] if self.exists() else []
 
@@ -222,7 +222,9 @@ class World:
     def restore(self, saved, outdated):
         """Replace the store as `sparkd records import` and the masters' own restore do."""
         self.stop()
-        self.ensemble.records = bootstrap.adjust_stale_records(saved.raws.items(), saved.made_ms, "restored") if outdated else saved.raws
+        self.ensemble.records = (
+            bootstrap.adjust_records_for_stale_restore(saved.raws.items(), saved.made_ms, "restored") if outdated else saved.raws
+        )
         self.start()
 
     def backup(self):

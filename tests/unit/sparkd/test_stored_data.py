@@ -120,7 +120,7 @@ async def test_a_store_in_zookeeper_opens(fixture: Path, tmp_path: Path, monkeyp
 
 @each_fixture("backup")
 def test_a_backup_has_its_secrets(fixture: Path) -> None:
-    saved, _ = backup_file.verify_backup(read_fixture(fixture)["backup.json"])
+    saved, _ = backup_file.parse_and_verify_backup(read_fixture(fixture)["backup.json"])
     names = ["cluster", "rest", "zookeeper"]
     if release_of(fixture) >= (0, 2):
         names += ["spark", "admin", "web_ca", "zookeeper_ca"]

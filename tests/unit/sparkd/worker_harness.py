@@ -16,7 +16,7 @@ from project import ROOT
 
 from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.values import DriverDescription, Epoch, ProcessRef, ProcessReport
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import Lock, WorkDirError
 from sparkd.rpc import control
 from sparkd.rpc import messages as wire
@@ -167,7 +167,7 @@ class Separate:
 
     def _let_go(self) -> bool:
         try:
-            Lock(find_layout(self.work_dir)).release_lock()
+            Lock(find_worker_directories(self.work_dir)).release_lock()
         except WorkDirError:
             return False
         return True

@@ -49,23 +49,23 @@ def test_unresponsive_services_are_reported_without_failing() -> None:
 
 def test_the_event_log_directory_is_probed(tmp_path: Path) -> None:
     defaults, mark = tmp_path / "spark-defaults.conf", tmp_path / "mark"
-    assert cluster_probe.check_event_logging(str(mark), str(defaults), 5) == {"here": False, "on": False}
+    assert cluster_probe.probe_event_log_state(str(mark), str(defaults), 5) == {"here": False, "on": False}
     defaults.write_text("spark.master spark://a:7077\nspark.eventLog.enabled true\n")
     mark.touch()
-    assert cluster_probe.check_event_logging(str(mark), str(defaults), 5) == {"here": True, "on": True}
+    assert cluster_probe.probe_event_log_state(str(mark), str(defaults), 5) == {"here": True, "on": True}
 
 
 def test_disabled_event_logs_are_not_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The same applies if spark-defaults.conf contains secrets and only Spark's group can read it."""
     defaults = tmp_path / "spark-defaults.conf"
     defaults.write_text("spark.eventLog.enabled false\n")
-    assert cluster_probe.check_event_logging(str(defaults), str(defaults), 5) is None
+    assert cluster_probe.probe_event_log_state(str(defaults), str(defaults), 5) is None
 
     def refuse(*_: object, **__: object) -> str:
         raise PermissionError
 
     monkeypatch.setattr(Path, "read_text", refuse)
-    assert cluster_probe.check_event_logging(str(defaults), str(defaults), 5) is None
+    assert cluster_probe.probe_event_log_state(str(defaults), str(defaults), 5) is None
 
 
 def test_a_unit_is_outdated_if_a_file_that_it_names_has_changed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

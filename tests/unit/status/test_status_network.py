@@ -155,7 +155,7 @@ def test_names_with_changed_lines_are_also_resolved(monkeypatch: pytest.MonkeyPa
         "/etc/hosts": "10.9.9.9 b\n10.0.0.1 a\n10.0.0.2 b\n10.0.0.3 c\n",
     }
     monkeypatch.setattr(network_probe, "_read_text_or_empty", lambda path: files.get(path, ""))
-    monkeypatch.setattr(network_probe, "resolve_and_test_name", lambda *_: {})
+    monkeypatch.setattr(network_probe, "resolve_name_and_probe_port", lambda *_: {})
     assert set(network_probe.probe_names_and_listeners("a", ["m:8080"], 30)["names"]) == {"a", "b", "d", "m"}
 
 

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import (
     Entry,
-    entries_from_peers,
+    build_entries_and_own_names,
     find_conflicting_lines,
     names_on_own_line,
     render_hosts_file,
@@ -84,6 +84,6 @@ def test_any_file_renders_idempotently_and_reversibly_without_loopback_shadowing
 def test_own_line_has_the_name_that_a_reverse_lookup_returns_before_and_after_the_file_is_written() -> None:
     peer = {"host": "192.0.2.3", "ip": "192.0.2.3", "names": []}
     before = "127.0.0.1 localhost\n127.0.1.1 fld-c.example.com fld-c\n"
-    after = render_hosts_file(before, *entries_from_peers([peer], "192.0.2.3", ["fld-c"]))
+    after = render_hosts_file(before, *build_entries_and_own_names([peer], "192.0.2.3", ["fld-c"]))
     assert "192.0.2.3 fld-c.example.com fld-c\n" in after
     assert names_on_own_line(before, peer, ["fld-c"]) == names_on_own_line(after, peer, ["fld-c"]) == ["fld-c.example.com", "fld-c"]

@@ -38,7 +38,7 @@ def test_only_the_logins_from_hosts_with_jobs_to_other_hosts_are_rejected() -> N
 
 def test_earlier_keys_are_removed_even_if_their_hosts_are_not_in_the_run() -> None:
     before = "ssh-ed25519 OWN operator\n" + ssh_files.render_authorized_keys("", cluster(full_mesh=True))
-    after = ssh_files.render_authorized_keys(before, ssh_files.accepted_peers(cluster(in_run=["master"]), "master"))
+    after = ssh_files.render_authorized_keys(before, ssh_files.peers_with_accepted_keys(cluster(in_run=["master"]), "master"))
     assert ssh_files.hosts_in_managed_block(after) == set(WITHOUT_JOBS)
     assert "ssh-ed25519 OWN operator\n" in after
 
@@ -46,13 +46,13 @@ def test_earlier_keys_are_removed_even_if_their_hosts_are_not_in_the_run() -> No
 def test_a_host_with_a_workers_key_counts_as_a_host_with_jobs() -> None:
     expected = {(client, server) for client in (*WITH_JOBS, "history") for server in ("master", "client")}
     peers = cluster(history="worker")
-    assert rejected_logins(ssh_files.mark_shared_keys_exposed(peers)) == expected
+    assert rejected_logins(ssh_files.mark_peers_sharing_exposed_key(peers)) == expected
     limited = cluster(in_run=["history"], history="worker")
-    assert rejected_logins(ssh_files.mark_shared_keys_exposed(limited, ssh_files.render_authorized_keys("", peers))) == expected
+    assert rejected_logins(ssh_files.mark_peers_sharing_exposed_key(limited, ssh_files.render_authorized_keys("", peers))) == expected
 
 
 def test_unknown_keys_do_not_count_as_shared() -> None:
-    assert rejected_logins(ssh_files.mark_shared_keys_exposed(cluster(in_run=[]))) == rejected_logins(cluster())
+    assert rejected_logins(ssh_files.mark_peers_sharing_exposed_key(cluster(in_run=[]))) == rejected_logins(cluster())
 
 
 def test_the_verification_tries_only_accepted_logins_even_after_an_earlier_failure() -> None:

@@ -53,7 +53,7 @@ def test_hosts_that_the_topology_lacks_are_computed() -> None:
 def test_an_absent_worker_whose_address_is_a_fact_keeps_its_line_in_etc_hosts(variable: str) -> None:
     def render(text: str, value: object) -> str:
         topology = cluster_peers.cluster_topology(GROUPS, Hostvars(w1={variable: value}))
-        return str(etc_hosts.render_hosts_file(text, *etc_hosts.entries_from_peers(json.loads(topology["peers"]), "m", ["m"])))
+        return str(etc_hosts.render_hosts_file(text, *etc_hosts.build_entries_and_own_names(json.loads(topology["peers"]), "m", ["m"])))
 
     before = render("", "198.51.100.7")
     assert "198.51.100.7 w1\n" in before
@@ -63,7 +63,7 @@ def test_an_absent_worker_whose_address_is_a_fact_keeps_its_line_in_etc_hosts(va
 @pytest.mark.parametrize(("system", "names"), [("vm7", ("m", "vm7")), ("M", ("m",)), ("localhost", ("m",)), ("", ("m",))])
 def test_only_the_own_line_gets_the_system_host_name(system: str, names: tuple[str, ...]) -> None:
     peers = json.loads(cluster_peers.cluster_topology(GROUPS, Hostvars())["peers"])
-    entries, _ = etc_hosts.entries_from_peers(peers, "m", [system])
+    entries, _ = etc_hosts.build_entries_and_own_names(peers, "m", [system])
     assert [entry.names for entry in entries] == [("z",), names, ("w1",), ("w2",)]
 
 

@@ -186,6 +186,6 @@ def test_wrong_ownership_is_not_reported_as_a_missing_mount(other_users, public_
         directory.chmod(directory_mode)
     request = probe.Request("spark", "", str(public_directory), worker_unit="w.service", warehouse=str(warehouse), warehouse_peer="b")
     verification = probe.Verification(request)
-    assert not verification._check_warehouse(probe.Account("spark", 994, 994, (), "/"))
+    assert not verification._verify_warehouse_is_usable(probe.Account("spark", 994, 994, (), "/"))
     (problem,) = verification.found.problems
     assert finding in problem

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from .cache import Cache
-from .checks import check_build
-from .finding import find_project
+from .checks import check_built_packages
+from .finding import inspect_project_directory
 from .indexes import collect_index_settings
 from .installing import install_resolved_packages, read_installed_requirements
 from .packing import pack_installation
@@ -20,7 +20,7 @@ from .values import Build, BuiltDirectory, Notice, Project, Request, Resolution
 
 def build_project(request: Request, platform: Platform, cache: Cache, notice: Notice, secrets: SecretFiles) -> Build:
     """Find the project, read its dependencies, and resolve, install and pack them. Raises BuildError, OSError."""
-    project = find_project(request, notice)
+    project = inspect_project_directory(request, notice)
     tools = Tools(project.root, platform, collect_index_settings(project, notice), cache, notice, secrets)
     dependencies = read_dependencies(project, tools)
     resolution = resolve_dependencies(project, dependencies, tools)
@@ -29,7 +29,7 @@ def build_project(request: Request, platform: Platform, cache: Cache, notice: No
     if has_spark_extras(result.required) and not resolution.covers_spark_extras:
         resolution = resolve_dependencies(project, dependencies, tools, with_spark_extras=True)
         result = _install_and_pack(project, resolution, result.built, tools)
-    check_build(result, dependencies, resolution, tools)
+    check_built_packages(result, dependencies, resolution, tools)
     return result
 
 

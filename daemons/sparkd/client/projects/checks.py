@@ -27,7 +27,7 @@ _SPARK_4_PACKAGES = {"pandas": "pandas>=2.2,<3", "pyarrow": "pyarrow>=18"}
 
 def check_declared_python(project: Project, platform: Platform, notice: Notice) -> None:
     """Check that pyproject.toml and the dependency file allow the job's Python. As with `uv run`, a script has its own range."""
-    if not project.dependency_script:
+    if not project.script_with_inline_dependencies:
         check_python_in_range(project, platform, project.manifest.python_ranges, "pyproject.toml", notice)
     name = project.source_name.removesuffix(".lock")  # The lock of a script has the script's range.
     if name.endswith((".py", ".toml")) and name != "pyproject.toml":
@@ -70,7 +70,7 @@ def find_unmet_requirement(requirements: Iterable[Requirement], packages: Iterab
     return None
 
 
-def check_build(build: Build, dependencies: Dependencies, resolution: Resolution, tools: Tools) -> None:
+def check_built_packages(build: Build, dependencies: Dependencies, resolution: Resolution, tools: Tools) -> None:
     """Report where the job's packages may differ from those that the user expects."""
     project = build.project
     if isinstance(dependencies.listed, Unlocked):

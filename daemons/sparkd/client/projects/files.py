@@ -16,7 +16,7 @@ from pathlib import Path
 from types import MappingProxyType
 
 from . import git, ignore_rules
-from .ignore_rules import SPARKDIGNORE, IgnoreFile, evaluate_ignore_files
+from .ignore_rules import SPARKDIGNORE, IgnoreFile, is_excluded_by_ignore_files
 from .placeholders import find_placeholders
 from .secret_files import NO_SECRETS, SecretFiles, describe_omitted_secret_file, is_env_file
 
@@ -45,7 +45,7 @@ class Files:
         if name.startswith("../"):
             return False
         for entry in (Path(name), *Path(name).parents[:-1]):
-            result = evaluate_ignore_files(self.sparkdignore_files, self.root / entry, is_directory=entry != Path(name))
+            result = is_excluded_by_ignore_files(self.sparkdignore_files, self.root / entry, is_directory=entry != Path(name))
             if result is not None:
                 return result
         return False
@@ -172,9 +172,9 @@ class _Selector:
         return _Scope(rules, is_listed=can_list and self._record_git_listed_paths(git.list_untracked_files(root)))
 
     def _is_root_ignored(self, rules: tuple[IgnoreFile, ...], parents: list[Path]) -> bool:
-        if any(evaluate_ignore_files(rules, directory, is_directory=True) for directory in (*parents, self._root)):
+        if any(is_excluded_by_ignore_files(rules, directory, is_directory=True) for directory in (*parents, self._root)):
             return True
-        return not self._git_names and all(evaluate_ignore_files(rules, path, path.is_dir()) for path in self._root.iterdir())
+        return not self._git_names and all(is_excluded_by_ignore_files(rules, path, path.is_dir()) for path in self._root.iterdir())
 
     def _read_ignore_files(self, base: Path, *names: str | Path) -> tuple[IgnoreFile, ...]:
         paths = [base / name for name in names]
@@ -210,20 +210,22 @@ class _Selector:
                 name += "/"
             evaluate = self._evaluate_project_entry if self._is_project else self._evaluate_working_dir_entry
             is_selected, entry_scope = evaluate(path, scope)
-            if is_env_file(path) and not any(file.includes_env_file(path) for file in scope.rules):
+            if is_env_file(path) and not any(file.has_exception_for_env_file(path) for file in scope.rules):
                 is_selected = False
             if (is_selected or is_env_file(path)) and self._secrets.is_secret_file(path):
                 self._notice(describe_omitted_secret_file(_replace_invalid_unicode(name)))
             else:
                 ignored += (
-                    self._add_selected_entry(name, path, entry_scope) if is_selected else self._visit_ignored_entry(name, path, entry_scope)
+                    self._add_selected_entry(name, path, entry_scope)
+                    if is_selected
+                    else self._select_exceptions_below_ignored(name, path, entry_scope)
                 )
         return ignored
 
     def _evaluate_project_entry(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
         """Return whether an entry is selected, and the scope of its content. .sparkdignore overrides all of git's rules."""
         is_directory = path.is_dir()
-        override = evaluate_ignore_files(parent.sparkdignore_rules, path, is_directory)
+        override = is_excluded_by_ignore_files(parent.sparkdignore_rules, path, is_directory)
         if override is None:
             override = parent.override
         if override is not None:
@@ -231,7 +233,7 @@ class _Selector:
         is_in_git = self._normalize_path(path.relative_to(self._root)) in self._git_names
         if parent.is_listed and path.is_file():
             return is_in_git, parent
-        is_ignored = parent.is_ignored or bool(evaluate_ignore_files(parent.rules, path, is_directory))
+        is_ignored = parent.is_ignored or bool(is_excluded_by_ignore_files(parent.rules, path, is_directory))
         is_repository = path in self._submodules or os.access(path / ".git", os.F_OK)
         is_listed = parent.is_listed and not path.is_symlink() and not is_repository
         return is_in_git or not is_ignored, replace(parent, is_ignored=is_ignored, is_listed=is_listed)
@@ -239,9 +241,9 @@ class _Selector:
     def _evaluate_working_dir_entry(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
         """Return whether an entry is selected, and the scope of its content. The nearest ignore file takes precedence."""
         is_directory = path.is_dir()
-        if evaluate_ignore_files(parent.rules, path, is_directory):
+        if is_excluded_by_ignore_files(parent.rules, path, is_directory):
             return False, parent
-        if is_directory and evaluate_ignore_files(parent.sparkdignore_rules, path, is_directory) is False:
+        if is_directory and is_excluded_by_ignore_files(parent.sparkdignore_rules, path, is_directory) is False:
             # `!data/` in .sparkdignore uploads the whole directory, even if git also ignores *.csv.
             return True, replace(parent, rules=parent.sparkdignore_rules)
         return True, parent
@@ -259,7 +261,7 @@ class _Selector:
             return self._walk_directory(path, scope)
         return []
 
-    def _visit_ignored_entry(self, name: str, path: Path, scope: _Scope) -> list[str]:
+    def _select_exceptions_below_ignored(self, name: str, path: Path, scope: _Scope) -> list[str]:
         """Return the names to report for an ignored entry. With --project, .sparkdignore can still select files below it."""
         if not (self._is_project and path.is_dir() and any(file.has_exceptions for file in scope.sparkdignore_rules)):
             return [name]

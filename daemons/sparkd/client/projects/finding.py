@@ -26,7 +26,7 @@ _CANDIDATES = ("*[Rr]equirement*.txt", "requirements/*.txt", "*/requirements.txt
 _MAX_REPORTED_CANDIDATES = 3
 
 
-def find_project(request: Request, notice: Notice) -> Project:
+def inspect_project_directory(request: Request, notice: Notice) -> Project:
     """Select the dependency file, the extras and the groups, and report the selection."""
     manifest = _read_manifest(request)
     unknown = set(request.selection.groups) - set(manifest.optional.groups)

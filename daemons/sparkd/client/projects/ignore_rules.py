@@ -46,7 +46,7 @@ class IgnoreFile:
         """Return whether the last matching pattern excludes an entry, or None if no pattern matches."""
         return self._match_patterns(self.for_directories if is_directory else self.for_files, path)
 
-    def includes_env_file(self, path: Path) -> bool:
+    def has_exception_for_env_file(self, path: Path) -> bool:
         """Return whether a pattern such as `!.env` includes a file."""
         return path.is_relative_to(self.base) and self._match_patterns(self.env_file_exceptions, path) is False
 
@@ -55,7 +55,7 @@ class IgnoreFile:
         return patterns.check_file(name.lower() if self.ignores_case else name).include
 
 
-def evaluate_ignore_files(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> bool | None:
+def is_excluded_by_ignore_files(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> bool | None:
     """Return the result of the last file that has a pattern for an entry, or None."""
     for file in reversed(files):
         if path != file.base and path.is_relative_to(file.base):

@@ -13,7 +13,7 @@ from .requirements_file import Line
 from .tools import Tools
 
 
-def reject_conflicts(packages: Iterable[Package], lines: Iterable[Line], indexes: Sequence[str], tools: Tools) -> None:
+def reject_dependency_confusion(packages: Iterable[Package], lines: Iterable[Line], indexes: Sequence[str], tools: Tools) -> None:
     """Raise BuildError if several `indexes` have different packages under the name of a package for which `lines` have no hash."""
     if tools.indexes.has_own_strategy or len(index_conflicts.select_indexes_to_compare(indexes)) < 2:
         return
@@ -23,17 +23,17 @@ def reject_conflicts(packages: Iterable[Package], lines: Iterable[Line], indexes
     entry = tools.cache.entry_path("compared", list(map(urls.remove_login, indexes)), pylock.render_without_logins(unverified))
     if not entry.is_file():
         versions = [(package.name, package.version) for package in unverified]
-        conflict = index_conflicts.describe_conflict(versions, indexes, partial(_query_index, tools))
+        conflict = index_conflicts.find_index_conflict(versions, indexes, partial(_query_index, tools))
         if conflict:
             raise BuildError(conflict)
     tools.cache.store_entry(entry, "")
 
 
 def _query_index(tools: Tools, index: str, requirement: str) -> str:
-    options = [*index_conflicts.QUERY_ARGUMENTS, f"--python={tools.build_interpreter}", f"--python-version={tools.platform.python}"]
+    options = [*index_conflicts.QUERY_ARGUMENTS, f"--python={tools.interpreter_for_builds}", f"--python-version={tools.platform.python}"]
     try:
         return tools.run_uv(
-            "compare the indexes", "pip compile", options, stdin=requirement, variables=index_conflicts.uv_query_environment(index)
+            "compare the indexes", "pip compile", options, stdin=requirement, variables=index_conflicts.single_index_uv_environment(index)
         )
     except ToolError as error:
         if index_conflicts.NO_SOLUTION in error.output:

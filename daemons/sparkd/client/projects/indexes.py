@@ -95,7 +95,7 @@ def _is_index_variable(name: str) -> bool:
 def collect_index_settings(project: Project, notice: Notice) -> Indexes:
     """Return the settings of a build. The project's files take precedence over pip's configuration."""
     configured = _read_pip_settings()
-    constraints = () if project.kind is SourceKind.LOCK else _find_constraints(configured)
+    constraints = () if project.kind is SourceKind.LOCK else _find_constraint_file_urls(configured)
     constraint_files = [
         requirements_file.read_with_includes(Path(urls.decoded_path(url))) for url in constraints if url.startswith("file:")
     ]
@@ -105,7 +105,7 @@ def collect_index_settings(project: Project, notice: Notice) -> Indexes:
     if project.kind is SourceKind.SCRIPT:
         uv_settings.append(read_toml(project.source).get_table("tool.uv"))
 
-    pip = _apply_index_url(configured, project, notice)
+    pip = _with_requirements_index_url(configured, project, notice)
     pip["trusted-host"] = " ".join([pip.get("trusted-host", ""), *(host for line in lines for host in line.trusted_hosts)])
     if _has_default_uv_index(project):
         pip.pop("index-url", None)
@@ -123,7 +123,7 @@ def collect_index_settings(project: Project, notice: Notice) -> Indexes:
         strategy=strategy,
         has_own_strategy=bool(os.environ.get(STRATEGY_VARIABLE)) or any(table.has_key("index-strategy") for table in uv_settings),
         search_order=(*extra_indexes, _find_main_index(pip, project, uv_settings)),
-        logins=_collect_logins(project, files, configured),
+        logins=_collect_urls_with_logins(project, files, configured),
         constraints=(*constraints, *os.environ.get("UV_CONSTRAINT", "").split()),
         allows_prereleases=allows_prereleases,
         fingerprint="\n".join(fingerprint),
@@ -138,7 +138,7 @@ def _read_pip_settings() -> dict[str, str]:
         raise BuildError(str(error)) from None
 
 
-def _apply_index_url(configured: Mapping[str, str], project: Project, notice: Notice) -> dict[str, str]:
+def _with_requirements_index_url(configured: Mapping[str, str], project: Project, notice: Notice) -> dict[str, str]:
     """Return pip's settings with the --index-url of the requirements file."""
     pip = dict(configured)
     index_url = project.requirements_file.index_url
@@ -159,7 +159,7 @@ def _apply_index_url(configured: Mapping[str, str], project: Project, notice: No
     return pip
 
 
-def _find_constraints(pip: Mapping[str, str]) -> tuple[str, ...]:
+def _find_constraint_file_urls(pip: Mapping[str, str]) -> tuple[str, ...]:
     """Return the URLs of pip's constraints files. As in pip, a relative path starts at the current directory."""
     locations = []
     for location in pip.get("constraint", "").split():
@@ -258,7 +258,7 @@ def _allows_prereleases(project: Project, pip: Mapping[str, str], lines: Sequenc
     return pip_config.is_setting_enabled(pip, "pre") or any(line.allows_prereleases for line in lines)
 
 
-def _collect_logins(project: Project, files: Sequence[RequirementsFile], pip: Mapping[str, str]) -> tuple[str, ...]:
+def _collect_urls_with_logins(project: Project, files: Sequence[RequirementsFile], pip: Mapping[str, str]) -> tuple[str, ...]:
     locations = [location for file in files for location in file.urls_and_paths]
     if project.kind is SourceKind.SCRIPT or project.source.name == "pyproject.toml":
         locations += map(os.path.expandvars, manifests.find_urls_with_logins(read_toml(project.source)))

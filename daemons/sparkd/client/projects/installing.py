@@ -59,15 +59,15 @@ def _build_source_directories(
         for location in package.select_locations("directory"):
             source = Path(location.path, location.subdirectory).resolve()
             if source not in built:
-                built[source] = build_source_directory(source, tools)
+                built[source] = build_and_install_directory(source, tools)
     return tuple(built.values())
 
 
-def build_source_directory(source: Path, tools: Tools) -> BuiltDirectory:
+def build_and_install_directory(source: Path, tools: Tools) -> BuiltDirectory:
     """Build and install the current code of a source directory."""
     output = tools.cache.create_temporary_directory()
-    options = ["--wheel", f"--python={tools.build_interpreter}", f"--out-dir={output}", str(source)]
-    variables = WITHOUT_COMPILER | tools.setuptools_variables() | tools.indexes.build_backend_env_variables()
+    options = ["--wheel", f"--python={tools.interpreter_for_builds}", f"--out-dir={output}", str(source)]
+    variables = WITHOUT_COMPILER | tools.out_of_tree_build_env() | tools.indexes.build_backend_env_variables()
     tools.run_uv(f"build {source}", "build", options, variables=variables)
     wheel = next(output.glob("*.whl"))
     _reject_compiled_packages(list_distributions(wheel))
@@ -135,12 +135,12 @@ def _install_into_new_directory(name: str, arguments: Sequence[str], tools: Tool
     for record in target.glob("*.dist-info/RECORD"):
         rows = record.read_text("utf-8").splitlines(keepends=True)
         record.write_text("".join(row for row in rows if not _VOLATILE_FILE.fullmatch(row.partition(",")[0])), "utf-8")
-    _remove_standard_modules(target, tools.platform)
+    _remove_stdlib_shadowing_modules(target, tools.platform)
     _remove_secret_files(target, tools)
     return target
 
 
-def _remove_standard_modules(target: Path, platform: Platform) -> None:
+def _remove_stdlib_shadowing_modules(target: Path, platform: Platform) -> None:
     """Delete the installed modules that would hide the standard library. A directory without __init__.py hides nothing."""
     standard = stdlib.module_names(platform.python)
     for path in list(target.iterdir()):

@@ -29,7 +29,7 @@ _SCRIPT = "#!/usr/bin/env python3\nimport pkgutil, sys\nif __name__ == '__main__
 _PYTHON = '#!/bin/sh\nexec "$SPARKD_PYTHON" "$@"\n'
 
 
-def prepare_additional_files(build: Build, selected: Files, script: Path | None, cache: Cache, notice: Notice) -> dict[str, Path]:
+def prepare_project_runtime_files(build: Build, selected: Files, script: Path | None, cache: Cache, notice: Notice) -> dict[str, Path]:
     """Return the files to upload in addition to the selected files.
 
     Code in the project runs in place, as with `uv run`, so that paths relative to `__file__` work.
@@ -44,7 +44,7 @@ def prepare_additional_files(build: Build, selected: Files, script: Path | None,
             import_root = _find_import_root(root, source, selected, top, files)
             if import_root:
                 import_roots.append(str(import_root))
-                added |= _select_ignored_modules(root, import_root, selected, files)
+                added |= _select_needed_gitignored_modules(root, import_root, selected, files)
             else:
                 added |= _select_site_packages_files(root, source, selected, unignored, files, notice)
     added[".sparkd/paths.json"] = _write_import_paths_file(root, import_roots, script, cache)
@@ -97,7 +97,7 @@ def _has_same_files(directory: Path, files: Mapping[str, Path]) -> bool:
     return all((directory / name).is_file() and filecmp.cmp(directory / name, path, shallow=False) for name, path in files.items())
 
 
-def _select_ignored_modules(root: Path, import_root: Path, selected: Files, files: Mapping[str, Path]) -> dict[str, Path]:
+def _select_needed_gitignored_modules(root: Path, import_root: Path, selected: Files, files: Mapping[str, Path]) -> dict[str, Path]:
     """Return the modules that git ignores although the package needs them, such as a generated _version.py."""
     modules = [str(import_root / name) for name in files if name.endswith(".py")]
     return {name: root / name for name in modules if name not in selected.paths and not selected.is_output_or_sparkdignored(name)}

@@ -55,7 +55,7 @@ def _check_lock_is_current(project: Project, tools: Tools, lock: Table) -> None:
     if not pipfile.content or _hash_pipfile(pipfile, lock) == lock.get_string("_meta.hash.sha256"):
         return
     try:
-        tools.run_lock_tool(f"check {path}", ["pipenv", "verify"], "pipenv", [path, path.with_name("Pipfile")])
+        tools.run_poetry_or_pipenv(f"check {path}", ["pipenv", "verify"], "pipenv", [path, path.with_name("Pipfile")])
     except ToolError as error:
         if "out-of-date" in error.output:
             raise OutdatedLock(path, "Pipfile", lock_command(project, tools.platform)) from None

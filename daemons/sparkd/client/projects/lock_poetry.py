@@ -39,7 +39,7 @@ def _run_poetry_export(project: Project, tools: Tools) -> str:
     command += [f"--extras={name}" for name in project.selection.extras]
     command += [f"--with={name}" for name in project.selection.groups]
     try:
-        return tools.run_lock_tool(f"read {path}", command, "poetry-plugin-export", [path, path.with_name("pyproject.toml")])
+        return tools.run_poetry_or_pipenv(f"read {path}", command, "poetry-plugin-export", [path, path.with_name("pyproject.toml")])
     except ToolError as error:
         if "changed significantly" in error.output:
             raise OutdatedLock(path, "pyproject.toml", lock_command(project, tools.platform)) from None

@@ -23,7 +23,7 @@ def read_lock(project: Project, tools: Tools) -> Locked:
     lock = read_toml(project.source)
     if not lock.content:
         project.reject_or_warn(f"{project.source} is empty. Delete it, and run `{lock_command(project, tools.platform)}`.", tools.notice)
-    packages = select_packages(lock, project.source.parent, project.selection, tools.platform)
+    packages = select_applicable_packages(lock, project.source.parent, project.selection, tools.platform)
     _check_wheel_platforms(project, packages, tools)
     return Locked(packages=packages, is_checked=False)
 
@@ -61,13 +61,13 @@ def _is_wheel_supported(wheel_name: str, supported: frozenset[Tag]) -> bool:
 def _index_has_wheel(package: Package, tools: Tools) -> bool:
     query = uv_resolver.Query(package.name, ("--no-deps",), f"{package.name}=={package.version}")
     try:
-        uv_resolver.run_pip_compile(query.require_wheel(package.name), tools)
+        uv_resolver.run_pip_compile(query.with_wheel_required(package.name), tools)
     except ToolError:
         return False
     return True
 
 
-def select_packages(lock: Table, base: Path, selection: Selection, platform: Platform) -> tuple[Package, ...]:
+def select_applicable_packages(lock: Table, base: Path, selection: Selection, platform: Platform) -> tuple[Package, ...]:
     """Return the packages whose markers hold. Relative paths start at `base`."""
     extras = frozenset(selection.extras)
     groups = frozenset(lock.get_strings("default-groups") + selection.groups)

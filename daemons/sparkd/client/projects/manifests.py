@@ -150,9 +150,9 @@ def find_urls_with_logins(document: Table) -> tuple[str, ...]:
 def read_declared_requirements(path: Path, selection: Selection) -> tuple[Requirement, ...]:
     """Return the requirements that a file in FILE_NAMES shows without a build."""
     if path.name == "setup.py":
-        return parse_requirements(_read_setup_py(path))
+        return parse_requirements(_read_setup_py_string_literals(path))
     if path.name == "setup.cfg":
-        return parse_requirements(_read_setup_cfg(path, "install_requires").splitlines())
+        return parse_requirements(_read_setup_cfg_option(path, "install_requires").splitlines())
     pyproject = read_toml(path)
     texts = list(pyproject.get_strings("project.dependencies"))
     texts += _expand_group_requirements(pyproject.get_table("project.optional-dependencies"), selection.extras)
@@ -174,7 +174,7 @@ def _expand_group_requirements(groups: Table, selected: tuple[str, ...]) -> list
     return texts
 
 
-def _read_setup_py(path: Path) -> list[str]:
+def _read_setup_py_string_literals(path: Path) -> list[str]:
     """Return the lines of all string literals, because install_requires is often a variable."""
     try:
         tree = ast.parse(read_text(path))
@@ -184,7 +184,7 @@ def _read_setup_py(path: Path) -> list[str]:
     return "\n".join(literals).splitlines()
 
 
-def _read_setup_cfg(path: Path, option: str) -> str:
+def _read_setup_cfg_option(path: Path, option: str) -> str:
     parser = configparser.RawConfigParser(inline_comment_prefixes=("#",))
     try:
         parser.read_string(read_text(path))
@@ -203,7 +203,7 @@ def read_setup_python_range(root: Path) -> str:
     """Return the Python range that setup.py or setup.cfg shows without a build, or ""."""
     if (root / "setup.py").is_file() and (match := _PYTHON_REQUIRES.search(read_text(root / "setup.py"))):
         return match[1]
-    return _read_setup_cfg(root / "setup.cfg", "python_requires") if (root / "setup.cfg").is_file() else ""
+    return _read_setup_cfg_option(root / "setup.cfg", "python_requires") if (root / "setup.cfg").is_file() else ""
 
 
 def read_uv_settings(directory: Path) -> Table:
@@ -216,7 +216,7 @@ def is_workspace_member(root: Path, workspace: Path) -> bool:
     """Return whether the project in `root` belongs to the uv workspace in a parent directory."""
     settings = read_toml(workspace / "pyproject.toml").get_table("tool.uv.workspace")
 
-    def is_listed(key: str) -> bool:
+    def matches_workspace_patterns(key: str) -> bool:
         return any(root in workspace.glob(pattern) for pattern in settings.get_strings(key) if pattern != ".")
 
-    return is_listed("members") and not is_listed("exclude")
+    return matches_workspace_patterns("members") and not matches_workspace_patterns("exclude")

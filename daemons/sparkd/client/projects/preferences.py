@@ -22,9 +22,9 @@ _PIPFILE_VERSION = re.compile(r"3\.[0-9]+")
 
 def read_python_preferences(request: Request, project: Project, notice: Notice) -> Preferences:
     """Return what a project declares about its Python, without building it."""
-    script = project.dependency_script or _find_script_with_metadata(request)
+    script = project.script_with_inline_dependencies or _find_script_with_metadata(request)
     ranges = _read_python_ranges(project, script)
-    for path in _list_version_files(project, script):
+    for path in _list_python_version_files(project, script):
         minor = _read_local_python_version(path, notice)
         if minor:
             return Preferences(ranges, minor, os.path.relpath(path, project.root))
@@ -46,12 +46,12 @@ def _read_python_ranges(project: Project, script: Path | None) -> tuple[tuple[st
     if project.source.name == "uv.lock" or project.source.suffix == ".toml":
         ranges.append((manifests.read_python_range(project.source),))
     if script:
-        position = 0 if project.dependency_script else len(ranges)
+        position = 0 if project.script_with_inline_dependencies else len(ranges)
         ranges.insert(position, (manifests.read_python_range(script),))
     return tuple(ranges)
 
 
-def _list_version_files(project: Project, script: Path | None) -> list[Path]:
+def _list_python_version_files(project: Project, script: Path | None) -> list[Path]:
     """Return the existing files that can name the local Python, in the order of preference.
 
     As in uv, the search starts at a script with inline metadata or at the project. Only a pyproject.toml or its workspace ends the search.

@@ -24,13 +24,17 @@ _NO_PACKAGE = r"No file/folder found for package|does not contain any element|Re
 def read_dependencies(project: Project, tools: Tools) -> Dependencies:
     """Return what a project needs. A packaged project is built first, because only its wheel has the complete metadata."""
     checks.check_declared_python(project, tools.platform, tools.notice)
-    if project.dependency_script and not project.packages_only and not allows_python(project.manifest.python_ranges, tools.platform.python):
+    if (
+        project.script_with_inline_dependencies
+        and not project.packages_only
+        and not allows_python(project.manifest.python_ranges, tools.platform.python)
+    ):
         tools.notice(f"The project and its dependencies are not installed, because pyproject.toml excludes Python {tools.platform.python}.")
         project = replace(project, manifest=manifests.Manifest())
     built: tuple[BuiltDirectory, ...] = ()
     wheel = None
     if project.manifest.is_package and not project.packages_only:
-        built = (_build_project(project, tools),)
+        built = (_build_project_as_package(project, tools),)
         wheel = next(iter(installing.list_distributions(built[0].installed)), None)
     direct = _read_direct_requirements(project, tools, wheel)
     listed: Locked | Unlocked
@@ -38,7 +42,7 @@ def read_dependencies(project: Project, tools: Tools) -> Dependencies:
         case SourceKind.LOCK:
             listed = _read_lock(project, tools, direct)
         case SourceKind.MANIFEST:
-            listed = _read_manifest(project, tools, is_built=wheel is not None)
+            listed = _read_manifest_dependencies(project, tools, is_built=wheel is not None)
         case SourceKind.SCRIPT:
             listed = _read_script_dependencies(project)
         case SourceKind.REQUIREMENTS:
@@ -48,9 +52,9 @@ def read_dependencies(project: Project, tools: Tools) -> Dependencies:
     return Dependencies(listed, direct, built)
 
 
-def _build_project(project: Project, tools: Tools) -> BuiltDirectory:
+def _build_project_as_package(project: Project, tools: Tools) -> BuiltDirectory:
     try:
-        return installing.build_source_directory(project.root, tools)
+        return installing.build_and_install_directory(project.root, tools)
     except ToolError as error:
         reason = re.search(_NO_PACKAGE, error.output)
         if not reason:
@@ -85,9 +89,9 @@ def _read_direct_requirements(project: Project, tools: Tools, wheel: Distributio
 def _read_lock(project: Project, tools: Tools, direct: tuple[Requirement, ...]) -> Locked:
     lock_format = locks.detect_lock_format(project.source)
     locked = lock_format.read(project, tools)
-    if project.dependency_script:
+    if project.script_with_inline_dependencies:
         direct = tools.platform.select_applicable_requirements(
-            parse_requirements(read_toml(project.dependency_script).get_strings("dependencies"))
+            parse_requirements(read_toml(project.script_with_inline_dependencies).get_strings("dependencies"))
         )
     unmet = None if locked.is_checked else checks.find_unmet_requirement(direct, locked.packages)
     if unmet:
@@ -95,7 +99,7 @@ def _read_lock(project: Project, tools: Tools, direct: tuple[Requirement, ...]) 
     return locked
 
 
-def _read_manifest(project: Project, tools: Tools, is_built: bool) -> Unlocked:
+def _read_manifest_dependencies(project: Project, tools: Tools, is_built: bool) -> Unlocked:
     manifest = project.manifest
     declared = manifests.read_declared_requirements(project.source, project.selection)
     fingerprint = strip_comments_and_join_lines(read_text(project.source))

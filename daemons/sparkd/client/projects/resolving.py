@@ -62,7 +62,7 @@ def _find_pinned_files(source_name: str, lines: Sequence[Line], indexes: Sequenc
         query, tools, tools.indexes.locked_version_env_variables(indexes)
     )
     packages = _filter_packages_by_hashes(candidates, lines, source_name)
-    index_check.reject_conflicts(packages, lines, (*indexes, *tools.indexes.search_order), tools)
+    index_check.reject_dependency_confusion(packages, lines, (*indexes, *tools.indexes.search_order), tools)
     tools.cache.store_entry(entry, pylock.render_without_logins(packages))
     return packages
 
@@ -101,7 +101,7 @@ def _resolve_dependency_file(
         return ()
     query = uv_resolver.Query(project.source_name, source.arguments, stdin)
     packages = uv_resolver.select_versions(query, source.fingerprint, tools, with_spark)
-    index_check.reject_conflicts(packages, project.requirements_file.lines, tools.indexes.search_order, tools)
+    index_check.reject_dependency_confusion(packages, project.requirements_file.lines, tools.indexes.search_order, tools)
     return _filter_packages_by_hashes(packages, project.requirements_file.lines, project.source_name)
 
 

@@ -65,7 +65,7 @@ class Tools:
     ) -> None:
         """Run "pip compile" or "pip install" for the workers' platform."""
         options = [
-            f"--python={self.build_interpreter}",
+            f"--python={self.interpreter_for_builds}",
             f"--python-version={self.platform.python}",
             f"--python-platform={self.platform.name}",
             # uv caches built wheels by their settings. This setting separates the builds without a compiler from the user's own builds.
@@ -75,7 +75,7 @@ class Tools:
         ]
         self.run_uv(f"{purpose} for {self.platform}", command, options, stdin=stdin, variables={**(variables or {}), **WITHOUT_COMPILER})
 
-    def run_lock_tool(self, purpose: str, command: list[str], package: str, inputs: Sequence[Path]) -> str:
+    def run_poetry_or_pipenv(self, purpose: str, command: list[str], package: str, inputs: Sequence[Path]) -> str:
         """Return the output of Poetry or Pipenv, cached until an input changes. If the command is missing, uv installs `package`."""
         entry = self.cache.entry_path(command, self.directory, [file_sha256(path) for path in inputs])
         if entry.is_file():
@@ -85,14 +85,14 @@ class Tools:
             self.cache.store_entry(entry, output)
         return output
 
-    def setuptools_variables(self) -> dict[str, str]:
+    def out_of_tree_build_env(self) -> dict[str, str]:
         """Return variables that make setuptools build outside the project. Its directory `build` would also keep deleted modules."""
         base = str(self.cache.create_temporary_directory()).replace("%", "%%")
         settings = self.cache.write_temporary_file("setup.cfg", f"[build]\nbuild_base={base}/build\n[egg_info]\negg_base={base}\n")
         return {"DIST_EXTRA_CONFIG": str(settings), "PYTHONDONTWRITEBYTECODE": "1"}
 
     @functools.cached_property
-    def build_interpreter(self) -> str:
+    def interpreter_for_builds(self) -> str:
         """The interpreter that builds source code. It has the workers' minor version if this machine has that version."""
         if not sys.version.startswith(f"{self.platform.python_minor_version}."):
             with contextlib.suppress(ToolError):
@@ -135,12 +135,12 @@ class Tools:
         environment.pop("UV_FROZEN", None)  # This variable conflicts with the check of the lock.
         result = subprocess.run(command, env=environment, cwd=self.directory, input=stdin.encode(), capture_output=True, check=False)
         stderr = result.stderr.decode(errors="replace")
-        rejection = uv_logins.describe_rejection(stderr, self.indexes.ignored_statuses)
+        rejection = uv_logins.find_rejected_login_error(stderr, self.indexes.ignored_statuses)
         if rejection:
             raise RejectedLogin(f"Cannot {purpose}. {rejection}")
         if result.returncode:
             raise ToolError(purpose, Path(command[0]).name, uv_logins.strip_request_log(stderr) or result.stdout.decode(errors="replace"))
-        unknown_log = uv_logins.describe_unknown_log_format(stderr)
+        unknown_log = uv_logins.find_unknown_log_format_error(stderr)
         if unknown_log:
             raise BuildError(f"Cannot {purpose}. {unknown_log}")
         return result.stdout.decode()

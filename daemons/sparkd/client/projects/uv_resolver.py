@@ -29,7 +29,7 @@ class Query:
     #: The names of the packages that must come from a wheel.
     wheels_only: tuple[str, ...] = ()
 
-    def require_wheel(self, name: str) -> Query:
+    def with_wheel_required(self, name: str) -> Query:
         """Return the query with one more package that must come from a wheel. The name ":all:" stands for all packages."""
         return replace(self, wheels_only=(*self.wheels_only, name))
 
@@ -39,7 +39,7 @@ def run_pip_compile(query: Query, tools: Tools, variables: Mapping[str, str] | N
     output = tools.cache.write_temporary_file("pylock.toml", pylock.render_toml(query.preferred))
     options = [*query.arguments, "-", f"--output-file={output}", "--generate-hashes", "--no-universal"]
     options += [f"--only-binary={name}" for name in query.wheels_only]
-    environment = {**tools.indexes.resolver_env_variables(), **(variables or {}), **tools.setuptools_variables()}
+    environment = {**tools.indexes.resolver_env_variables(), **(variables or {}), **tools.out_of_tree_build_env()}
     tools.run_uv_for_worker_platform(f"resolve {query.source_name}", "pip compile", options, stdin=query.stdin, variables=environment)
     # uv names the omitted packages only in a comment at the end of the file.
     comment = output.read_text("utf-8").partition("excluded from the output:")[2]
@@ -75,7 +75,9 @@ def select_versions(query: Query, fingerprint: str, tools: Tools, with_spark: bo
 def _resolve_with_fallbacks(query: Query, previous: tuple[Package, ...], tools: Tools, with_spark: bool) -> tuple[Package, ...]:
     """Resolve with wheels, or else with source distributions. Return the previous packages if an index is unreachable."""
     try:
-        return _resolve_allowing_sdists(query, previous, tools) if with_spark else run_pip_compile(query.require_wheel(":all:"), tools)
+        return (
+            _resolve_allowing_sdists(query, previous, tools) if with_spark else run_pip_compile(query.with_wheel_required(":all:"), tools)
+        )
     except ToolError as error:
         is_unreachable = re.search(UNREACHABLE, error.output)
         if is_unreachable and previous and not re.search(NEEDS_LOGIN, error.output):
@@ -99,14 +101,14 @@ def _resolve_allowing_sdists(query: Query, previous: Sequence[Package], tools: T
         failed = _FAILED_BUILD.search(error.output)
         if failed and failed[1] not in query.wheels_only:
             with contextlib.suppress(ToolError):
-                return _resolve_allowing_sdists(query.require_wheel(failed[1]), previous, tools)
+                return _resolve_allowing_sdists(query.with_wheel_required(failed[1]), previous, tools)
         raise
     tried = {*PROVIDED, *(package.name for package in previous if not package.select_locations("wheels"))}
     while name := _find_package_without_wheel(packages, tried):
         tried.add(name)
         with contextlib.suppress(ToolError):
-            packages = run_pip_compile(query.require_wheel(name), tools)
-            query = query.require_wheel(name)
+            packages = run_pip_compile(query.with_wheel_required(name), tools)
+            query = query.with_wheel_required(name)
     return packages
 
 

@@ -63,7 +63,7 @@ class Project:
         return "the project" if self.kind is SourceKind.NONE else os.path.relpath(self.source, self.root)
 
     @property
-    def dependency_script(self) -> Path | None:
+    def script_with_inline_dependencies(self) -> Path | None:
         """The script whose inline metadata or lock is the source."""
         if self.source.name.endswith(".py.lock"):
             return self.source.with_suffix("")

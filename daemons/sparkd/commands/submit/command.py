@@ -27,7 +27,7 @@ def run(argv: list[str]) -> int:
     """Submit a driver, and with --wait or --follow, wait until it terminates."""
     options = _read_options(argv)
     file_entries = _read_properties_file(options)
-    options = _use_properties_file_master(options, file_entries)
+    options = _with_properties_file_master(options, file_entries)
     cluster = ClusterDefaults(partial(create_client, options.connection))
     properties = _load_host_properties(options, file_entries, cluster)
     results = Results(options)
@@ -38,8 +38,8 @@ def run(argv: list[str]) -> int:
         if options.dry_run:
             dry_run.print_effective_properties(options.driver_kind, submission["properties"], properties.sources, cluster, options.json)
             if options.driver_kind != "command":  # The dry run of a plain command needs no cluster.
-                dry_run.check_job_size(create_client(options.connection), submission)
-        submission["properties"] |= submit_defaults.host_origin_property(properties)
+                dry_run.report_queue_and_size_warnings(create_client(options.connection), submission)
+        submission["properties"] |= submit_defaults.property_listing_host_keys(properties)
         if options.schedule is not None:
             deploy = schedule_deployment.show_dry_run if options.dry_run else schedule_deployment.deploy_schedule
             return deploy(options, submission, uploads)
@@ -53,7 +53,7 @@ def _read_options(argv: list[str]) -> SubmitOptions:
         raise UsageError("--follow and --json cannot be used together, because the driver's output goes to stdout; use --wait --json")
     validate_project(options)
     if options.requirements:
-        options = replace(options, requirements=resolve_path(options.upload_directory, options.requirements))
+        options = replace(options, requirements=resolve_path(options.directory_to_upload, options.requirements))
         if not Path(options.requirements).is_file():
             raise UsageError(f"--requirements {options.requirements}: there is no such file")
     if options.schedule is not None:
@@ -72,7 +72,7 @@ def _read_properties_file(options: SubmitOptions) -> dict[str, str]:
     return submit_defaults.read_properties_file(Path(options.properties_file), warn) if options.properties_file else {}
 
 
-def _use_properties_file_master(options: SubmitOptions, file_entries: Mapping[str, str]) -> SubmitOptions:
+def _with_properties_file_master(options: SubmitOptions, file_entries: Mapping[str, str]) -> SubmitOptions:
     """Make spark.master of --properties-file the default for --masters, because spark-defaults.conf may name another cluster."""
     master_url = file_entries.get("spark.master", "")
     if options.connection.masters or os.environ.get("SPARKD_MASTERS") or not master_url.startswith("spark://"):
@@ -91,7 +91,7 @@ def _load_host_properties(options: SubmitOptions, file_entries: Mapping[str, str
 
 def _open_uploads(options: SubmitOptions) -> contextlib.AbstractContextManager[Uploads | None]:
     """Return the collector of the job's local files, or an empty context if the job uploads nothing."""
-    if not (options.upload_directory or options.requirements or options.upload):
+    if not (options.directory_to_upload or options.requirements or options.upload):
         return contextlib.nullcontext()
     if options.dry_run and options.schedule is None:  # A schedule's files are packed, so that the leader can compare their hashes.
         return dry_run.SkippedUploads(create_client(options.connection))

@@ -16,7 +16,7 @@ from ..common import UsageError, print_stderr_if_open
 from . import env_files, scala
 from .files import JobFiles
 from .options import FILE_OPTIONS, SubmitOptions
-from .versions import request_versions
+from .versions import create_job_versions
 
 
 def warn(text: str) -> None:
@@ -30,10 +30,12 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
     The options override this host's `properties` in place, and the files that they name are added to `files`.
     """
     properties.override_properties(dict(map(_parse_conf_option, options.conf)), "--conf")
-    environment = env_files.apply_env_files(files.find_env_files(), dict(map(_parse_env_option, options.env)), properties)
-    versions = request_versions(options, properties, environment, files.uploads)
-    resource = files.add_program()
-    _apply_property_options(options, properties)
+    environment = env_files.merge_env_files_into_job(
+        files.locate_and_exclude_env_files(), dict(map(_parse_env_option, options.env)), properties
+    )
+    versions = create_job_versions(options, properties, environment, files.uploads)
+    resource = files.add_directory_and_program()
+    _set_properties_from_options(options, properties)
     description: dict[str, object] = {
         "kind": options.driver_kind,
         "name": _choose_job_name(options, resource),
@@ -55,7 +57,7 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
 
 def _build_spark_program_fields(options: SubmitOptions, properties: Properties, files: JobFiles, resource: str) -> dict[str, object]:
     """Return the fields of a jar or a Python program, whose name and size can also come from Spark properties."""
-    _apply_driver_options(options, properties)
+    _set_driver_name_and_size(options, properties)
     _warn_if_no_executor_fits(properties)
     file_lists = {}
     for option, value in options.property_options.items():
@@ -80,7 +82,7 @@ def _choose_job_name(options: SubmitOptions, resource: str) -> str:
     return Path(options.arguments[0]).name
 
 
-def _apply_property_options(options: SubmitOptions, properties: Properties) -> None:
+def _set_properties_from_options(options: SubmitOptions, properties: Properties) -> None:
     if options.queue:
         properties.override_properties({QUEUE_PROPERTY: options.queue}, "--queue")
     if options.native:
@@ -91,7 +93,7 @@ def _apply_property_options(options: SubmitOptions, properties: Properties) -> N
         properties.override_properties({option.key: value}, option.flag)
 
 
-def _apply_driver_options(options: SubmitOptions, properties: Properties) -> None:
+def _set_driver_name_and_size(options: SubmitOptions, properties: Properties) -> None:
     for flag, key, value in (
         ("--name", "spark.app.name", options.name),
         ("--cores", "spark.driver.cores", options.cores),

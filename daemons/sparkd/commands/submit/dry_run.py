@@ -9,7 +9,7 @@ from ...client.rest import Client, ClientError, Refused
 from ...client.submit_defaults import ClusterDefaults
 from ...client.uploads import Uploads
 from ...config.precedence import SUBMISSION_SOURCE, inherit_cluster_defaults
-from ...shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted_name, is_secret, matches_redaction, redact
+from ...shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted_name, is_secret, matches_redaction_pattern, redact
 from ..common import print_json, print_stderr_if_open, replace_control_characters
 
 
@@ -75,7 +75,7 @@ def print_effective_properties(
     )
 
 
-def check_job_size(client: Client, description: Mapping[str, object]) -> None:
+def report_queue_and_size_warnings(client: Client, description: Mapping[str, object]) -> None:
     """Report the leader's warning and note about a job's queue and size. Raises ClientError."""
     try:
         response = client.call("POST", "/dry-run", {"description": description})
@@ -93,6 +93,6 @@ def check_job_size(client: Client, description: Mapping[str, object]) -> None:
 
 def _redacted_property_value(key: str, properties: Mapping[str, str]) -> str:
     value = properties[key]
-    if is_redacted_name(key) or is_secret(key, value) or matches_redaction(properties.get(REDACTION_KEY, ""), key, value):
+    if is_redacted_name(key) or is_secret(key, value) or matches_redaction_pattern(properties.get(REDACTION_KEY, ""), key, value):
         return REDACTED
     return redact(value)

@@ -131,7 +131,7 @@ def _read_env_file(path: str) -> dict[str, str]:
     return values
 
 
-def apply_env_files(paths: Sequence[str], overrides: Mapping[str, str], properties: Properties) -> dict[str, str]:
+def merge_env_files_into_job(paths: Sequence[str], overrides: Mapping[str, str], properties: Properties) -> dict[str, str]:
     """Return the files' variables merged with `overrides`, and add the files' variables to the executors' properties. Raises UsageError."""
     values = {}
     for path in paths:

@@ -33,15 +33,15 @@ class JobFiles:
     uploads: Uploads | None  # None if the job uploads nothing.
     outputs: Collection[str]  # The paths in --output, which are not uploaded.
 
-    def find_env_files(self) -> list[str]:
-        """Return the paths of --env-file, and leave these files out of the uploads. Call this before `add_program`."""
-        paths = [resolve_path(self.options.upload_directory, path) for path in self.options.env_file]
+    def locate_and_exclude_env_files(self) -> list[str]:
+        """Return the paths of --env-file, and leave these files out of the uploads. Call this before `add_directory_and_program`."""
+        paths = [resolve_path(self.options.directory_to_upload, path) for path in self.options.env_file]
         if self.uploads is not None:
             for path in paths:
                 self.uploads.exclude_secret(path)
         return paths
 
-    def add_program(self) -> str:
+    def add_directory_and_program(self) -> str:
         """Add the job's directory and its program. Return the driver's resource, which is "" for a command."""
         options = self.options
         project_launcher = ""
@@ -57,7 +57,7 @@ class JobFiles:
         elif self.uploads is not None and options.working_dir:
             self.uploads.working_dir(options.working_dir, self.outputs)
         program = options.jar or options.py
-        return self._add_file(resolve_path(options.upload_directory, program)) if program else project_launcher
+        return self._add_file(resolve_path(options.directory_to_upload, program)) if program else project_launcher
 
     def add_requirements(self) -> None:
         """Add the packages of --requirements, unless the project's build has included them."""
@@ -72,7 +72,7 @@ class JobFiles:
                 located.append(item)
                 continue
             pattern, separator, name = item.partition("#")
-            base = _select_base_directory(self.options.upload_directory, pattern)
+            base = _select_base_directory(self.options.directory_to_upload, pattern)
             paths = sorted(glob.glob(pattern, root_dir=base or None)) or [pattern]  # noqa: PTH207 The pattern may be absolute.
             # The directory is added last, because it may contain commas, # or wildcards.
             located += [self._add_file(str(Path(base, path))) + separator + name for path in paths]
@@ -92,7 +92,7 @@ class JobFiles:
     def _find_project_program(self) -> str:
         """Return the file or command that a project starts. For `python FILE`, that is the file."""
         if self.options.py:
-            return str(Path(resolve_path(self.options.upload_directory, self.options.py)).absolute())
+            return str(Path(resolve_path(self.options.directory_to_upload, self.options.py)).absolute())
         command, *arguments = self.options.driver_arguments
         if command in ("python", "python3") and arguments and arguments[0].endswith(".py"):
             return arguments[0]

@@ -117,7 +117,7 @@ class SubmitOptions:
         return "python" if self.py or self.project else "command"
 
     @property
-    def upload_directory(self) -> str:
+    def directory_to_upload(self) -> str:
         """The local directory that is uploaded as the driver's working directory, or ""."""
         return self.project or self.working_dir
 

@@ -114,7 +114,7 @@ def create_parser() -> common.Parser:
     _add_property_options(parser.add_argument_group("files and libraries"), (*FILE_OPTIONS, *TEXT_OPTIONS))
     _add_runtime_options(parser)
     _add_result_options(parser)
-    _add_job_options(parser)
+    _add_stream_and_schedule_options(parser)
     common.add_connection_options(parser, waits_for_driver=True)
     return parser
 
@@ -193,7 +193,7 @@ def _add_result_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--overwrite", action="store_true", help="replace an --output that has files; all its old files are deleted")
 
 
-def _add_job_options(parser: argparse.ArgumentParser) -> None:
+def _add_stream_and_schedule_options(parser: argparse.ArgumentParser) -> None:
     """Add --supervise, and an option for each field in job_options.TYPES. A field defaults to None, so that it is sent only if used."""
     add = parser.add_argument_group("streams and scheduled jobs").add_argument
     about = (

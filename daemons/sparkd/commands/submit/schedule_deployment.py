@@ -55,7 +55,7 @@ def validate_schedule_options(options: SubmitOptions) -> None:
         outputs=tuple(options.output),
         **options.job_fields,
     )
-    if why := validate_schedule_name(options.name) or rules.validate_scheduled_submission(description):
+    if why := validate_schedule_name(options.name) or rules.scheduled_submission_error(description):
         raise UsageError(why)
     if description.disconnect_timeout_s is not None and not description.reruns_after_disconnect_timeout:
         raise UsageError("--disconnect-timeout must be shorter than --timeout, or a lost run could never be repeated; for example, pass 2m")
@@ -89,7 +89,7 @@ def _send_schedule(options: SubmitOptions, description: Mapping[str, Any], uploa
     """Send the schedule with its project's commit, and return the leader's response. Raises ClientError."""
     from ...client.projects.git import describe_head_commit
 
-    if options.upload_directory and (commit := describe_head_commit(Path(options.upload_directory))):
+    if options.directory_to_upload and (commit := describe_head_commit(Path(options.directory_to_upload))):
         description = {**description, "environment": {COMMIT_VARIABLE: commit, **description["environment"]}}
     expression, zone = _cron_expression_and_zone(options)
     client = create_client(options.connection)
@@ -98,7 +98,7 @@ def _send_schedule(options: SubmitOptions, description: Mapping[str, Any], uploa
 
 def deploy_schedule(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> int:
     """Create or update the schedule, and print its changes and the times of its next runs."""
-    from ..schedule_text import describe_changes, describe_past_occurrences
+    from ..schedule_text import describe_changes, describe_omitted_or_due_run
 
     row = _send_schedule(options, description, uploads)
     if row["warning"]:
@@ -109,7 +109,7 @@ def deploy_schedule(options: SubmitOptions, description: Mapping[str, Any], uplo
         print_json(row)
         return 0
     print(f"The schedule {options.name} was {'created' if row['created'] else 'updated'}.")
-    for line in (*describe_changes(row), *_describe_next_runs(row), *describe_past_occurrences(row)):
+    for line in (*describe_changes(row), *_describe_next_runs(row), *describe_omitted_or_due_run(row)):
         print(replace_control_characters(line))
     return 0
 

@@ -11,7 +11,7 @@ from ..common import UsageError, create_client, print_stderr_if_open
 from .options import SubmitOptions
 
 
-def request_versions(
+def create_job_versions(
     options: SubmitOptions, properties: Properties, environment: Mapping[str, str], uploads: Uploads | None
 ) -> JobVersions:
     """Return the job's versions, for which `uploads` then builds the packages. Raises UsageError, ClientError."""

@@ -197,7 +197,7 @@ class FilesystemEngine(LeasedEngine[Term]):
             "latch": str(self.counter.lock.path) if self._term else "",
             "session": "",
             "masters": [master.url for master in self.masters()],
-            **self._describe_term(),
+            **self._term_status_fields(),
             "commits": self._commits,
             "last_commit_ms": round(self._last_commit_ms, 3),
         }

@@ -64,12 +64,12 @@ class Standbys:
                 content = None
             previous = self._seen.get(path.name)
             if content is not None:
-                seen[path.name] = self._next_file_state(path.name, previous, content)
+                seen[path.name] = self._track_address_file_change(path.name, previous, content)
             elif previous is not None:
                 seen[path.name] = previous
         self._seen = seen
 
-    def _next_file_state(self, name: str, previous: _File | None, content: bytes) -> _File:
+    def _track_address_file_change(self, name: str, previous: _File | None, content: bytes) -> _File:
         """Return a file's new state. A killed standby leaves its file behind, so only a change shows that a standby is running."""
         if previous is None:
             return _File(content)

@@ -36,7 +36,8 @@ READ_NODES = 128
 READ_AHEAD = 2
 #: A ZooKeeper server keeps several copies of its last 500 transactions on the heap, and that number cannot be lowered
 #: (zookeeper.commitLogCount). A series of large transactions can therefore exhaust the heap even if the store is small.
-#: `_pad_commit_log` sends empty transactions after each large one, to keep the average transaction size at or below this many bytes.
+#: `_send_empty_padding_transactions` sends empty transactions after each large one, to keep the average transaction size at or below this
+#: many bytes.
 AVERAGE_TRANSACTION_BYTES = 24 * 1024
 #: The server is probed if a request has had no response for this fraction of its timeout. The probe may take the rest of the timeout.
 PROBE_AFTER_SHARE = 0.25
@@ -360,7 +361,7 @@ class Bridge:
         """Remove a node. Raises NoNode, BadVersion."""
         await self.call_kazoo("delete", path, version=version, timeout_s=timeout_s)
 
-    async def has_client_acl(self, path: str) -> bool:
+    async def znode_has_expected_acl(self, path: str) -> bool:
         """Return whether a node has this client's ACL. Raises NoNode."""
         acls, _ = await self.call_kazoo("get_acls", path)
         # Over TLS, the scheme "auth" also adds an entry for the certificate of the master that created the node.
@@ -372,7 +373,7 @@ class Bridge:
         """Also authenticate this session with another secret."""
         await self.call_kazoo("add_auth", "digest", f"{USER}:{secret}")
 
-    async def apply_client_acl(self, path: str) -> None:
+    async def set_znode_acl(self, path: str) -> None:
         """Set this client's ACL on a node. Raises NoNode."""
         await self.call_kazoo("set_acls", path, self.client.acl)
 
@@ -403,7 +404,7 @@ class Bridge:
         results = await self._wait_for_response(future, "transaction", timeout_s)
         failures = [(index, result) for index, result in enumerate(results) if isinstance(result, Exception)]
         if not failures:
-            self._pad_commit_log(ops)
+            self._send_empty_padding_transactions(ops)
             return
         # Find the operation that failed. Earlier operations report RolledBackError, and later ones report RuntimeInconsistency.
         for index, result in failures:
@@ -411,7 +412,7 @@ class Bridge:
                 raise OpError(index, translate_kazoo_error(result))
         raise OpError(failures[0][0], translate_kazoo_error(failures[0][1]))
 
-    def _pad_commit_log(self, ops: Sequence[Op]) -> None:
+    def _send_empty_padding_transactions(self, ops: Sequence[Op]) -> None:
         """Send empty transactions after a large transaction, to reduce the heap usage of the ZooKeeper servers.
 
         Each server caches its last 500 transactions, and the empty transactions push large ones out of that cache. Responses are ignored.

@@ -78,15 +78,15 @@ def detect_data_loss(seen: int, responses: Sequence[int | str]) -> tuple[bool, s
     return not reason, reason
 
 
-def check_single_ensemble(hosts: str, path: str, secret: str, tls: ssl.SSLContext | None = None) -> str:
+def probe_for_ensemble_mismatch(hosts: str, path: str, secret: str, tls: ssl.SSLContext | None = None) -> str:
     """Verify that the configured servers form one ensemble. Return "" if they do, otherwise the reason.
 
     A majority of the servers must respond, and all responses must agree on when the znode `path` was created.
     """
-    return check_servers_agree(_query_all_servers(hosts, secret, tls, lambda session: session.read_creation_zxid_and_time(path)))
+    return describe_server_disagreement(_query_all_servers(hosts, secret, tls, lambda session: session.read_creation_zxid_and_time(path)))
 
 
-def check_servers_agree(responses: Sequence[tuple[int, int] | str | None]) -> str:
+def describe_server_disagreement(responses: Sequence[tuple[int, int] | str | None]) -> str:
     """Return "" if a majority responded and the responses agree, otherwise the reason. None means that a server lacks the node."""
     if len({one for one in responses if isinstance(one, tuple)}) > 1:
         return "the configured servers do not belong to one ensemble: they hold different data"

@@ -33,7 +33,7 @@ async def read_takeover_state(bridge: Bridge, place: StoreLocation, latch: str) 
     """Read the state needed to claim leadership, with all requests in parallel. Raises BridgeError."""
     stat, ours, mark, (last, commit) = await asyncio.gather(
         bridge.stat_if_exists(latch),
-        bridge.has_client_acl(place.base),
+        bridge.znode_has_expected_acl(place.base),
         bridge.read_data_if_exists(place.cluster_id_path),
         bridge.get_data_and_stat(place.commit_znode_path),
     )
@@ -49,8 +49,8 @@ async def create_missing_znodes(bridge: Bridge, place: StoreLocation, directory:
         names = await bridge.list_children(place.base)
     except NoNode:
         for path in place.ancestor_paths:
-            await ensure_node(bridge, path, open_acl=True)
-        await ensure_node(bridge, place.base)
+            await create_znode_if_missing(bridge, path, open_acl=True)
+        await create_znode_if_missing(bridge, place.base)
         names = []
     for name in layout.APACHE_NODES:
         if name in names:
@@ -71,10 +71,10 @@ async def create_missing_znodes(bridge: Bridge, place: StoreLocation, directory:
     # Read all paths with one request to save time. The cluster may be without a leader until this master has started.
     for path, data in zip(paths, await bridge.read_znodes(paths), strict=True):
         if data is None:
-            await ensure_node(bridge, path)
+            await create_znode_if_missing(bridge, path)
 
 
-async def ensure_node(bridge: Bridge, path: str, open_acl: bool = False) -> None:
+async def create_znode_if_missing(bridge: Bridge, path: str, open_acl: bool = False) -> None:
     """Create a node unless it exists."""
     if await bridge.stat_if_exists(path) is not None:
         return
@@ -94,12 +94,12 @@ async def apply_acl_to_store(bridge: Bridge, place: StoreLocation) -> None:
     for parent in (*await list_child_paths(place.records_path), place.quarantine_path):
         paths = await list_child_paths(parent)
         for first in range(0, len(paths), SECURE_WINDOW):
-            await asyncio.gather(*(bridge.apply_client_acl(path) for path in paths[first : first + SECURE_WINDOW]))
+            await asyncio.gather(*(bridge.set_znode_acl(path) for path in paths[first : first + SECURE_WINDOW]))
     for path in (*await list_child_paths(place.records_path), *await list_child_paths(place.base), place.base):
-        await bridge.apply_client_acl(path)
+        await bridge.set_znode_acl(path)
 
 
-async def ensure_cluster_id_record(bridge: Bridge, place: StoreLocation, latch: str, raw: bytes | None) -> epochs.ClusterIdRecord:
+async def decode_or_create_cluster_record(bridge: Bridge, place: StoreLocation, latch: str, raw: bytes | None) -> epochs.ClusterIdRecord:
     """Decode the cluster id record `raw`, or create a new record if `raw` is None. Raises Misconfigured."""
     if raw is None:
         mark = epochs.new_cluster_record()

@@ -62,7 +62,7 @@ def _write_store_json(directory: Path, record: StoreRecord, *, durable: bool) ->
     files.replace_atomically(directory / RECORD_FILE, json.dumps(content).encode() + b"\n", durable=durable)
 
 
-def forget_masters(directory: Path, urls: Collection[str]) -> None:
+def remove_seen_masters(directory: Path, urls: Collection[str]) -> None:
     """Remove masters from store.json. The master that owns the directory may be running. Raises OSError."""
     record = read_store_json(directory)
     _write_store_json(
@@ -100,7 +100,8 @@ class SnapshotFiles:
     def record_seen_masters(self, urls: Iterable[str]) -> None:
         """Add these masters to the list of masters seen in the election.
 
-        Only `forget_masters` shortens the list. An absent master could still become leader later, and would then have the newest snapshot.
+        Only `remove_seen_masters` shortens the list. An absent master could still become leader later, and would then have the newest
+        snapshot.
         """
         previous = self.masters
         forgotten = read_store_json(self._directory).forgotten
@@ -162,7 +163,7 @@ class SnapshotFiles:
         if snapshot.cluster_id == self.cluster_id:
             _write_snapshot_file(self._copy, snapshot)
 
-    def report_missing_drivers(self, snapshot: Snapshot, stored: Collection[str]) -> None:
+    def log_and_archive_missing_drivers(self, snapshot: Snapshot, stored: Collection[str]) -> None:
         """Log the drivers that are in `snapshot` but missing from a restored store. Archive the snapshot if a missing driver is unfinished.
 
         stored: node names of the drivers in the store.

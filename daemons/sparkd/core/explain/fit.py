@@ -105,18 +105,18 @@ def describe_shrunk_executor(cluster: ClusterState, job: Job) -> str:
     )
 
 
-def submission_size_note(cluster: ClusterState, driver: Driver, defaults: Mapping[str, str]) -> str:
+def executor_sizing_note(cluster: ClusterState, driver: Driver, defaults: Mapping[str, str]) -> str:
     """Return which executor the leader chose for a submission, or what the submitted size costs. Return "" for an ordinary size."""
     job = cluster.job_of_driver(driver)
     if job.computed is None or cluster.ledger.evaluate_job_fit(job).obstacle:
         return ""
     return (
         describe_shrunk_executor(cluster, job)
-        or f"{_explain_cores_for_resources(job, driver, defaults)} {_explain_executor_memory_cost(cluster, job, defaults)}".strip()
+        or f"{_explain_extra_executor_cores(job, driver, defaults)} {_explain_executor_memory_cost(cluster, job, defaults)}".strip()
     )
 
 
-def _explain_cores_for_resources(job: Job, driver: Driver, defaults: Mapping[str, str]) -> str:
+def _explain_extra_executor_cores(job: Job, driver: Driver, defaults: Mapping[str, str]) -> str:
     usual_cores = sizes.parse_count_property(defaults, sizes.EXECUTOR_CORES)
     executor = job.executor
     if executor is None or not executor.needs or sizes.CHOSEN_CORES_PROPERTY in driver.description.properties:

@@ -228,7 +228,7 @@ def explain_entity_state(cluster: ClusterState, entity_id: str, now: Now, ahead:
     if app is not None:
         return (
             *_explain_application(cluster, app, now),
-            *_last_executor_failure(app),
+            *_explain_last_executor_failure(app),
             *explain_sharing.explain_application_scheduling(cluster, app, now),
             *_format_state_history(app.story),
         )
@@ -267,14 +267,14 @@ def _explain_driver(cluster: ClusterState, driver: Driver, ahead: int | None) ->
     if driver.doubt:
         return [
             f"Driver {driver.id} is {driver.state}: {driver.message}.",
-            f"The state is resolved when a worker reports the driver. {attempts.give_up_advice(driver)}",
+            f"The state is resolved when a worker reports the driver. {attempts.lost_attempt_advice(driver)}",
         ]
     where = f"worker {driver.worker_id} ({driver.worker_address})"
     worker = cluster.workers.get(driver.worker_id)
     sentences = [f"Driver {driver.id} is {driver.state}: attempt {driver.attempt} was assigned to {where}."]
     if driver.state is DriverState.UNKNOWN:
         sentences.append(f"{driver.message}." if driver.message else "The worker is not responding.")
-        sentences.append(f"{attempts.give_up_advice(driver)} If {driver.worker_id} reconnects, it kills an attempt that was given up.")
+        sentences.append(f"{attempts.lost_attempt_advice(driver)} If {driver.worker_id} reconnects, it kills an attempt that was given up.")
     elif worker is None or not worker.connected:
         sentences.append(f"The worker is not responding. The worker timeout is {cluster.policy.worker_timeout_s:g} s.")
     elif not driver.confirmed:
@@ -331,16 +331,16 @@ def _explain_application(cluster: ClusterState, app: Application, now: Now) -> l
         wanted = applications.remaining_executor_demand(cluster, app, profile_id)
         name = f"Resource profile {profile_id}"
         if wanted.executors_left <= 0:
-            sentences.append(_explain_met_executor_target(name, app.counts.get(profile_id, 0), app.targets.get(profile_id) or 0))
-        elif wanted.cores_left < wanted.cores_per_assignment:
+            sentences.append(_explain_executor_target_reached(name, app.counts.get(profile_id, 0), app.targets.get(profile_id) or 0))
+        elif wanted.cores_left < wanted.min_cores_per_executor:
             left = max(0, wanted.cores_left)
             sentences.append(
-                f"{name} is at the application's core limit: {left} core(s) remain, and one executor needs {wanted.cores_per_assignment}."
+                f"{name} is at the application's core limit: {left} core(s) remain, and one executor needs {wanted.min_cores_per_executor}."
             )
         else:
             more = f", {custom.format_resource_amounts(wanted.needs)}" if wanted.needs else ""
             sentences.append(
-                f"{name} is waiting for more executors with {wanted.cores_per_assignment} core(s) and {wanted.memory_mb} MiB{more}."
+                f"{name} is waiting for more executors with {wanted.min_cores_per_executor} core(s) and {wanted.memory_mb} MiB{more}."
             )
             request = custom.build_resource_request(wanted.min_executor_requirements, cluster.ledger.effective_queue_name(app))
             limits = explain_sharing.explain_queue_limits(cluster, app.id, request)
@@ -358,13 +358,13 @@ def _explain_application(cluster: ClusterState, app: Application, now: Now) -> l
     return sentences
 
 
-def _explain_met_executor_target(name: str, count: int, target: int) -> str:
+def _explain_executor_target_reached(name: str, count: int, target: int) -> str:
     if count > target:
         return f"{name} requests {target} executor(s), but keeps {count} until its driver releases them. Cached data can delay that."
     return f"{name} has the {target} executor(s) that it requested."
 
 
-def _last_executor_failure(app: Application) -> list[str]:
+def _explain_last_executor_failure(app: Application) -> list[str]:
     """Return a sentence with the reason of the last executor failure, such as an exceeded memory limit, if there was one."""
     failed = [ended for ended in app.ended_executors if ended.exit_code and ended.message and ended.state is not ExecutorState.KILLED]
     return [f"Executor {ended.id} failed on {ended.worker_id}: {ended.message.rstrip('.')}." for ended in failed[-1:]]

@@ -24,7 +24,7 @@ def explain_driver_scheduling(cluster: ClusterState, driver: Driver, now: Now) -
     """Return the sentences about an active driver's crash loop, its executors, its queue, and a deadlock that affects it."""
     if driver.state.is_final:
         return []
-    sentences = _describe_owner_reservations(cluster, driver.id, now)
+    sentences = _describe_job_reservations(cluster, driver.id, now)
     known = (*cluster.completed_applications.values(), *cluster.applications.values())
     started = [app for app in known if app.description.driver_id == driver.id]
     for app in started[-NAMED:]:
@@ -55,7 +55,7 @@ def explain_application_scheduling(cluster: ClusterState, application: Applicati
         else explain_fit.application_cannot_run_warning(cluster, application)
     )
     sentences = list(filter(None, (warning, explain_fit.describe_shrunk_executor(cluster, job))))
-    sentences += _describe_owner_reservations(cluster, application.id, now) + _describe_queue_usage(cluster, application, waits)
+    sentences += _describe_job_reservations(cluster, application.id, now) + _describe_queue_usage(cluster, application, waits)
     if (
         waits
         and not cluster.policy.queues
@@ -80,7 +80,9 @@ def _can_starve_behind_smaller_jobs(cluster: ClusterState, application: Applicat
     request = build_resource_request(
         applications.remaining_executor_demand(cluster, application, application.description.profile.id).min_executor_requirements, ""
     )
-    sizes = (size for worker in cluster.workers.values() if worker.could_run_when_idle(request) for size in worker.occupied.values())
+    sizes = (
+        size for worker in cluster.workers.values() if worker.could_run_request_when_idle(request) for size in worker.occupied.values()
+    )
     return (
         not application.executors
         and cluster.capacity.first_fitting_worker_index(request) < 0
@@ -104,7 +106,7 @@ def _format_reservation_list(introduction: str, reservations: list[Reservation])
     return [f"{introduction}: {'; '.join(named)}{more}."] if named else []
 
 
-def _describe_owner_reservations(cluster: ClusterState, owner: str, now: Now) -> list[str]:
+def _describe_job_reservations(cluster: ClusterState, owner: str, now: Now) -> list[str]:
     held = [one for one in cluster.reservations.list_for_owner(owner) if one.tier is not Tier.FREED]
     by_status: dict[str, list[str]] = {}
     for one in held[:NAMED]:
@@ -130,7 +132,7 @@ def explain_driver_limits(cluster: ClusterState, driver: Driver) -> list[str]:
         sentences
         or request.executor is None
         or cluster.reservations.list_for_owner(driver.id)
-        or not waiting.lacks_executor_capacity(cluster, request)
+        or not waiting.driver_fits_but_executor_does_not(cluster, request)
     ):
         return sentences
     needs = f", {format_resource_amounts(request.executor.needs)}" if request.executor.needs else ""

@@ -36,16 +36,16 @@ def summarize_executor_shortage(cluster: ClusterState, application: Application,
     return str(shortage) if shortage else ""
 
 
-def driver_executor_warning(
+def driver_no_executors_warning(
     cluster: ClusterState, driver: Driver, started: Sequence[Application], now_ms: int, shows: Callable[[str], bool]
 ) -> str:
     """Return why a driver's job cannot run or has no executors, or "". `started` has the driver's applications."""
     if driver.state.is_queued or not started:
         return explain_fit.driver_cannot_run_warning(cluster, driver, started)
-    return next(filter(None, (application_executor_warning(cluster, application, now_ms, shows) for application in started)), "")
+    return next(filter(None, (application_no_executors_warning(cluster, application, now_ms, shows) for application in started)), "")
 
 
-def application_executor_warning(cluster: ClusterState, application: Application, now_ms: int, shows: Callable[[str], bool]) -> str:
+def application_no_executors_warning(cluster: ClusterState, application: Application, now_ms: int, shows: Callable[[str], bool]) -> str:
     """Return why an application cannot run or has no executors, or "". The text names only the jobs whose ids `shows` accepts."""
     if application.state.is_final:
         return ""
@@ -105,7 +105,7 @@ def _describe_blocking_jobs(cluster: ClusterState, application: Application, sho
     request = shortage.request
     if request is None:
         return ""
-    workers = [worker for worker in cluster.workers.values() if shortage.queue or worker.could_run_when_idle(request)]
+    workers = [worker for worker in cluster.workers.values() if shortage.queue or worker.could_run_request_when_idle(request)]
     waiting_job = explain_holders.find_owning_job(cluster, application)
     holders = [
         holder

@@ -125,15 +125,17 @@ def _driver_waiting_reason(cluster: ClusterState, driver: Driver) -> str:
         or _describe_missing_capacity(cluster, request)
     ):
         return found
-    if admission.place_driver_and_executor(cluster, request, driver.id) is not None:
+    if admission.find_driver_and_executor_workers(cluster, request, driver.id) is not None:
         return "About to be scheduled"
     possible = cluster.ledger.evaluate_job_fit(cluster.job_of_driver(driver)).obstacle is not Obstacle.EXECUTOR_SIZE
     return "No capacity would remain for an executor" if possible else "No worker is large enough for its executor"
 
 
-def lacks_executor_capacity(cluster: ClusterState, request: Request) -> bool:
+def driver_fits_but_executor_does_not(cluster: ClusterState, request: Request) -> bool:
     """Return whether a driver fits on a worker, but its first executor would not."""
-    return cluster.capacity.first_fitting_worker_index(request) >= 0 and admission.place_driver_and_executor(cluster, request) is None
+    return (
+        cluster.capacity.first_fitting_worker_index(request) >= 0 and admission.find_driver_and_executor_workers(cluster, request) is None
+    )
 
 
 def _describe_exceeded_limit(cluster: ClusterState, request: Request, driver: bool = False) -> str:
@@ -156,7 +158,7 @@ def blocking_reservations(cluster: ClusterState, owner: str, request: Request) -
     if cluster.capacity.first_fitting_worker_index(request) >= 0:
         return []
     found = [(one, cluster.workers.get(one.worker_id)) for one in cluster.reservations if one.owner != owner]
-    return [one for one, on in found if on and on.could_run_when_idle(request) and _has_free_capacity(on, request)]
+    return [one for one, on in found if on and on.could_run_request_when_idle(request) and _has_free_capacity(on, request)]
 
 
 def _has_free_capacity(worker: Worker, request: Request) -> bool:

@@ -26,12 +26,12 @@ def find_exceeded_queue_limit(
     ledger, name = cluster.ledger, request.queue
     if not cluster.policy.queues and request.executor is None:
         return ""
-    usage, spark_drivers = ledger.queue_usage(name), ledger.queue_account_total("spark drivers", name)
+    usage, spark_drivers = ledger.queue_usage(name), ledger.queue_usage_in_category("spark drivers", name)
     if not usage.below_maximum.can_fit_size(
         request.cores_and_memory if spark_drivers == ZERO and usage.taken == usage.used else request.size_with_executor
     ):
         return "maximum"
-    drivers = spark_drivers.add_size(ledger.queue_account_total("commands", name)) if driver and usage.queue.preemptible else ZERO
+    drivers = spark_drivers.add_size(ledger.queue_usage_in_category("commands", name)) if driver and usage.queue.preemptible else ZERO
     if drivers != ZERO and not driver_capacity_limit(cluster, name).can_fit_size(drivers.add_size(request.cores_and_memory)):
         return "drivers"
     return "lacking" if request.executor is not None and starved_driver_capacity_share(cluster, name) > LACKING_LIMIT else ""
@@ -42,7 +42,7 @@ def starved_driver_capacity_share(cluster: ClusterState, name: str) -> float:
     ledger, usage = cluster.ledger, cluster.ledger.queue_usage(name)
     available = reduce(Size.subtract_size, (ledger.queue_usage(other).taken for other in ledger.queues if other != name), ledger.total)
     return dominant_resource_share(
-        ledger.queue_account_total("lacking", name), Size(*map(min, usage.maximum, map(max, usage.guaranteed, available)))
+        ledger.queue_usage_in_category("lacking", name), Size(*map(min, usage.maximum, map(max, usage.guaranteed, available)))
     )
 
 
@@ -79,7 +79,7 @@ def find_worker_index_for_driver(cluster: ClusterState, request: Request, driver
     return other if other != slot else -1
 
 
-def place_driver_and_executor(cluster: ClusterState, driver: Request, driver_id: str = "") -> tuple[int, int] | None:
+def find_driver_and_executor_workers(cluster: ClusterState, driver: Request, driver_id: str = "") -> tuple[int, int] | None:
     """Return the indexes of the workers for a driver and for its first executor, or None if the driver must wait.
 
     The second index is -1 if no executor is reserved. The cluster's only Spark driver starts even so, and Spark reports any problem.
@@ -100,4 +100,6 @@ def place_driver_and_executor(cluster: ClusterState, driver: Request, driver_id:
             return slot, second
         if (other := capacity.next_round_robin_worker_index(driver, slot + 1)) != slot:
             return other, first
-    return None if any(cluster.ledger.queue_account_total("spark drivers", name) != ZERO for name in cluster.ledger.queues) else (slot, -1)
+    return (
+        None if any(cluster.ledger.queue_usage_in_category("spark drivers", name) != ZERO for name in cluster.ledger.queues) else (slot, -1)
+    )

@@ -15,7 +15,7 @@ from .fit import Job
 from .queues import Size
 
 
-def is_exempt_from_reservation(driver: Driver, job: Job) -> bool:
+def skips_first_executor_reservation(driver: Driver, job: Job) -> bool:
     """Return whether a driver starts without a reservation for its first executor."""
     if job.executor is None or (driver.description.supervise and driver.state is DriverState.RELAUNCHING):
         return True
@@ -27,7 +27,7 @@ def is_exempt_from_reservation(driver: Driver, job: Job) -> bool:
 def first_executor_request(driver: Driver, queue: str = DEFAULT_QUEUE) -> Request | None:
     """Return the full size of the executor that is reserved when this driver starts, or None if the driver is exempt."""
     job = jobs.job_from_submission(driver, queue, None)
-    return None if is_exempt_from_reservation(driver, job) else job.executor
+    return None if skips_first_executor_reservation(driver, job) else job.executor
 
 
 def find_deadlocked_drivers(

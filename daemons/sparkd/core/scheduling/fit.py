@@ -144,7 +144,7 @@ def _find_driver_obstacle(job: Job, workers: Collection[IdleWorker], maximum: Si
     if workers and not maximum.can_fit_size(job.driver.cores_and_memory):
         return Obstacle.DRIVER_MAXIMUM
     if not any(worker.can_fit_request(job.driver) for worker in workers):
-        return _find_non_size_obstacle(job.driver, workers) or Obstacle.DRIVER_SIZE
+        return _find_missing_worker_or_version(job.driver, workers) or Obstacle.DRIVER_SIZE
     return None
 
 
@@ -156,13 +156,13 @@ def _find_executor_obstacle(
     if executor.cores < job.task_cores:
         return Obstacle.TASK_CORES
     if not any(worker.can_fit_request(executor) for worker in workers):
-        return _find_non_size_obstacle(executor, workers) or Obstacle.EXECUTOR_SIZE
+        return _find_missing_worker_or_version(executor, workers) or Obstacle.EXECUTOR_SIZE
     if not any(worker.can_fit_request(executor) for worker in remaining):
         return Obstacle.SAME_WORKER
     return None if allowed.can_fit_size(executor.cores_and_memory) else Obstacle.EXECUTOR_MAXIMUM
 
 
-def _find_non_size_obstacle(request: Request, workers: Collection[IdleWorker]) -> Obstacle | None:
+def _find_missing_worker_or_version(request: Request, workers: Collection[IdleWorker]) -> Obstacle | None:
     if not workers:
         return Obstacle.NO_WORKERS
     return Obstacle.VERSION if any(worker.can_fit_request(request._replace(line="")) for worker in workers) else None

@@ -45,7 +45,7 @@ class QueueLedger:
         name = entity.description.queue
         return name if name in self.queues else DEFAULT_QUEUE
 
-    def queue_account_total(self, account: Account, name: str) -> Size:
+    def queue_usage_in_category(self, account: Account, name: str) -> Size:
         """Return the sum of a queue's charges in one account."""
         return self._sums.get((account, name), ZERO)
 
@@ -57,11 +57,11 @@ class QueueLedger:
                 maximum = capacity_for_percent(self.total, queue.maximum) if queue.maximum < 100 else NO_MAXIMUM
                 self._limits[name] = capacity_for_percent(self.total, queue.guarantee), maximum
             used = (
-                self.queue_account_total("commands", name)
-                .add_size(self.queue_account_total("spark drivers", name))
-                .add_size(self.queue_account_total("executors", name))
+                self.queue_usage_in_category("commands", name)
+                .add_size(self.queue_usage_in_category("spark drivers", name))
+                .add_size(self.queue_usage_in_category("executors", name))
             )
-            held = used, self.queue_account_total("preempted", name), self.queue_account_total("reserved", name)
+            held = used, self.queue_usage_in_category("preempted", name), self.queue_usage_in_category("reserved", name)
             self._usages[name] = compute_queue_usage(queue, self.total, *self._limits[name], *held)
         return self._usages[name]
 
@@ -82,13 +82,13 @@ class QueueLedger:
             result = self._fits[job] = evaluate_job_fit(job, self.usable_workers, self.queue_usage(job.queue).maximum)
         return result
 
-    def set_queue_charge(self, account: Account, key: Hashable, name: str, size: Size) -> None:
+    def set_queue_usage_entry(self, account: Account, key: Hashable, name: str, size: Size) -> None:
         """Set the amount that `key` adds to an account of the queue `name`."""
         before = self._charges.pop((account, key), ZERO)
         if size != ZERO:
             self._charges[account, key] = size
         if size != before:
-            self._sums[account, name] = self.queue_account_total(account, name).add_size(size).subtract_size(before)
+            self._sums[account, name] = self.queue_usage_in_category(account, name).add_size(size).subtract_size(before)
             self._usages.pop(name, None)
             self.relaxed |= not size.can_fit_size(before)
 
@@ -128,13 +128,15 @@ class QueueLedger:
         """Charge a driver to its queue if it is assigned to a worker that counts toward the cluster's size."""
         name = self.effective_queue_name(driver)
         size = Size(*driver.cores_and_memory_mb) if assigned and driver.worker_id in self._workers else ZERO
-        self.set_queue_charge("commands" if driver.description.kind == "command" else "spark drivers", driver.id, name, size)
-        self.set_queue_charge("lacking", driver.id, name, size if driver.lacks_executors else ZERO)
-        self.set_queue_charge("essential", driver, name, size)
+        self.set_queue_usage_entry("commands" if driver.description.kind == "command" else "spark drivers", driver.id, name, size)
+        self.set_queue_usage_entry("lacking", driver.id, name, size if driver.lacks_executors else ZERO)
+        self.set_queue_usage_entry("essential", driver, name, size)
 
     def charge_executors_to_queue(self, application: Application) -> None:
         """Charge an application's current executors to its queue."""
         name, granted = self.effective_queue_name(application), Size(application.cores_granted, application.memory_granted)
-        self.set_queue_charge("executors", application.id, name, granted)
-        self.set_queue_charge("essential", application, name, Size(*(amount // max(1, len(application.executors)) for amount in granted)))
-        self.set_queue_charge("preempted", application.id, name, Size(application.cores_preempted, application.memory_preempted))
+        self.set_queue_usage_entry("executors", application.id, name, granted)
+        self.set_queue_usage_entry(
+            "essential", application, name, Size(*(amount // max(1, len(application.executors)) for amount in granted))
+        )
+        self.set_queue_usage_entry("preempted", application.id, name, Size(application.cores_preempted, application.memory_preempted))

@@ -63,7 +63,7 @@ def run_scheduling_pass(cluster: ClusterState, now: Now, allowance: float) -> fl
             elif admission.find_exceeded_queue_limit(cluster, request, driver=waiting is cluster.driver_queue):
                 waiting.defer_request_group(request)
             elif waiting is cluster.demands:
-                allowance -= _launch_application_share(cluster, head[1], request, heaps, now)
+                allowance -= _launch_executors_within_share(cluster, head[1], request, heaps, now)
             elif order == cluster.turns.sort_key_with_user_turn(
                 head[0], request
             ):  # Otherwise a driver of another size has used the user's turn.
@@ -103,7 +103,7 @@ def _first_fitting_reservation(cluster: ClusterState, worker: Worker) -> Reserva
             and free.can_fit_size(one.request.cores_and_memory)
             and has_enough_resources(amounts, one.request.needs)
         ):
-            return one if worker.could_run_when_idle(one.request) else None
+            return one if worker.could_run_request_when_idle(one.request) else None
         free = free.subtract_size(one.request.cores_and_memory)
         amounts.subtract(dict(one.request.needs))
     return None
@@ -173,7 +173,7 @@ def _launch_higher_priority_driver(cluster: ClusterState, driver: Driver, reques
 
 def launch_or_defer_driver(cluster: ClusterState, driver_id: str, request: Request, now: Now) -> int:
     """Launch a driver together with the reservation for its first executor, or defer all equal requests. Return the cost."""
-    slots = admission.place_driver_and_executor(cluster, request, driver_id) if cluster.has_free_driver_slot(driver_id) else None
+    slots = admission.find_driver_and_executor_workers(cluster, request, driver_id) if cluster.has_free_driver_slot(driver_id) else None
     if slots is None:
         cluster.driver_queue.defer_request_group(request, limited=False)
         return 0
@@ -185,7 +185,7 @@ def launch_or_defer_driver(cluster: ClusterState, driver_id: str, request: Reque
     return drivers.launch(cluster, cluster.drivers[driver_id], cluster.workers[cluster.capacity.worker_id_at_index(slots[0])], now)
 
 
-def _launch_application_share(cluster: ClusterState, key: tuple[str, int], request: Request, heaps: Heaps, now: Now) -> int:
+def _launch_executors_within_share(cluster: ClusterState, key: tuple[str, int], request: Request, heaps: Heaps, now: Now) -> int:
     """Launch an application's part of the free capacity, for which the requests in `heaps` compete. Return the cost."""
     application, ledger = cluster.applications[key[0]], cluster.ledger
     if not cluster.policy.queues:

@@ -43,7 +43,7 @@ class Size(NamedTuple):
 ZERO = Size()
 
 
-def application_properties(driver_id: str, queue: str, attempt: int = 0) -> dict[str, str]:
+def driver_id_and_queue_properties(driver_id: str, queue: str, attempt: int = 0) -> dict[str, str]:
     """Return the Spark properties that pass a driver's id, queue and attempt to the application that the driver starts."""
     values = {DRIVER_PROPERTY: driver_id, QUEUE_PROPERTY: queue, f"spark.executorEnv.{ATTEMPT_VARIABLE}": attempt}
     return {key: str(value) for key, value in values.items() if value}

@@ -24,7 +24,7 @@ class Tier(IntEnum):
     SECURED = 0  # The capacity is free, or belongs to executors that are preempted or killed.
     GUARANTEED = 1  # Other processes must finish first. The request is within its queue's guarantee.
     BORROWING = 2  # Other processes must finish first. The request exceeds its queue's guarantee.
-    FREED = 3  # See `ClusterState.start_waiting_for_exits`.
+    FREED = 3  # See `ClusterState.hold_capacity_until_executors_exit`.
 
 
 @dataclass(slots=True, eq=False)

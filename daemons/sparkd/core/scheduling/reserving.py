@@ -35,7 +35,7 @@ TIMER = ("review", "", 0)
 Key = tuple[str, int | None]
 
 
-def review_reservations(cluster: ClusterState, now: Now) -> None:
+def expire_and_create_reservations(cluster: ClusterState, now: Now) -> None:
     """Review the reservations if a review is due, and set the timer for the next one."""
     may_reserve = cluster.policy.queues or (cluster.policy.deadlock_prevention and cluster.drivers)
     if not cluster.reservations and not (may_reserve and (cluster.driver_queue or cluster.demands or cluster.restarting)):
@@ -61,7 +61,7 @@ def review_reservations(cluster: ClusterState, now: Now) -> None:
 
 
 def _is_worker_suitable(cluster: ClusterState, worker: Worker, key: Key, request: Request, now: Now) -> bool:
-    return worker.could_run_when_idle(request) and (
+    return worker.could_run_request_when_idle(request) and (
         key[1] is None or not backoff.has_recently_failed_on_worker(cluster.applications[key[0]], key[1], worker.id, now)
     )
 
@@ -121,12 +121,12 @@ class _Review:
         for driver in sorted(starting, key=lambda one: one.number):
             if (driver.id, None) not in cluster.reviewed and not cluster.active_applications_of_driver(driver):
                 cluster.reviewed.add((driver.id, None))
-                self._reserve_claimed_executors(driver)
+                self._reserve_executors_for_restart(driver)
                 if self.allowance <= 0:
                     return False
         return True
 
-    def _reserve_claimed_executors(self, driver: Driver) -> None:
+    def _reserve_executors_for_restart(self, driver: Driver) -> None:
         """Reserve the executors that a driver claims, as far as they are within its queue's guarantee."""
         cluster = self.cluster
         if driver.claim is None:
@@ -135,7 +135,9 @@ class _Review:
         request = build_resource_request(wanted.min_executor_requirements, cluster.ledger.effective_queue_name(driver))
         if cluster.ledger.queue_usage(request.queue).below_guarantee.can_fit_size(request.cores_and_memory):
             search = Search(cluster, driver.id, request, Tier.SECURED, self.now)
-            self._reserve_executor_demand(search, wanted, "restart", None, restarts.ensure_claim_deadline_s(cluster, driver, self.now))
+            self._reserve_executor_demand(
+                search, wanted, "restart", None, restarts.get_or_start_capacity_hold_timer(cluster, driver, self.now)
+            )
 
     def _reserve_if_entitled(self, key: Key, request: Request, until_s: float) -> bool:
         """Make the reservations to which a request is entitled. Return whether any capacity was secured."""
@@ -180,7 +182,7 @@ class _Review:
         # A queue with a backlog of jobs would otherwise keep growing at the expense of queues with a lower usage.
         usage = ledger.queue_usage(request.queue)
         has_backlog = not usage.guaranteed.can_fit_size(
-            ledger.queue_account_total("essential", request.queue).add_size(request.size_with_executor)
+            ledger.queue_usage_in_category("essential", request.queue).add_size(request.size_with_executor)
         )
         return not has_backlog or all(ledger.queue_usage(name).rank >= usage.rank for name in owners.values())
 

@@ -42,7 +42,7 @@ def may_preempt_without_delay(cluster: ClusterState, driver_id: str, now: Now) -
     moved_after_failures = bool(driver.backoff_s) and driver.runs <= 1
     if moved_after_failures or crash_loop.has_restarted_often(driver, now.wall_ms):
         return False
-    if driver.kill_requested or ensure_claim_deadline_s(cluster, driver, now) <= now.boot_s:
+    if driver.kill_requested or get_or_start_capacity_hold_timer(cluster, driver, now) <= now.boot_s:
         return False
     if driver.state.is_queued:
         return _has_secured_reservation(cluster, driver)
@@ -60,12 +60,12 @@ def _has_secured_reservation(cluster: ClusterState, driver: Driver) -> bool:
 def unreserved_executor_demand(cluster: ClusterState, driver: Driver, claim: Claim) -> Demand:
     """Return the executors that a driver claims, and that are neither launched nor reserved."""
     held = [one for one in cluster.reservations.list_for_owner(driver.id) if one.purpose in ("restart", "first executor")]
-    cores = _missing_claimed_cores(cluster, driver, claim) - sum(one.request.cores for one in held)
+    cores = _cores_still_to_regain(cluster, driver, claim) - sum(one.request.cores for one in held)
     profile = claim.profile
     return Demand(cores, UNLIMITED, profile.cores, profile.memory_mb, claim.line, to_hashable_amounts(profile.resource_amounts))
 
 
-def ensure_claim_deadline_s(cluster: ClusterState, driver: Driver, now: Now) -> float:
+def get_or_start_capacity_hold_timer(cluster: ClusterState, driver: Driver, now: Now) -> float:
     """Return when a restarting driver's claim expires, in Now.boot_s. The first call for a new claim starts its period."""
     if (until_s := cluster.restarting[driver.id]) is None:
         until_s = cluster.restarting[driver.id] = now.boot_s + CLAIM_S
@@ -86,7 +86,7 @@ def _launch_or_reserve_driver(cluster: ClusterState, driver: Driver, now: Now) -
     request = build_resource_request(driver.worker_requirements, cluster.ledger.effective_queue_name(driver))
     own, held = cluster.reservations.list_for_owner(driver.id, "next attempt"), cluster.reservations.list_for_owner(driver.id, "restart")
     if cluster.deadlines.get_deadline(("driver", driver.id, 0)) is not None:
-        until_s = ensure_claim_deadline_s(cluster, driver, now) + (driver.backoff_s or 0.0)
+        until_s = get_or_start_capacity_hold_timer(cluster, driver, now) + (driver.backoff_s or 0.0)
         if not own and now.boot_s < until_s:
             slot = cluster.capacity.next_round_robin_worker_index(request, admission.first_worker_index_to_try(cluster, driver))
             _try_reserve_capacity(cluster, driver, "next attempt", request, slot, until_s)
@@ -103,30 +103,30 @@ def _launch_or_reserve_driver(cluster: ClusterState, driver: Driver, now: Now) -
             ):
                 cluster.release_reservations(one)
     request = request if held else cluster.driver_resource_request(driver)
-    if not admission.find_exceeded_queue_limit(cluster, request, driver=True) and admission.place_driver_and_executor(
+    if not admission.find_exceeded_queue_limit(cluster, request, driver=True) and admission.find_driver_and_executor_workers(
         cluster, request, driver.id
     ):
         queue_scheduling.launch_or_defer_driver(cluster, driver.id, request, now)
 
 
-def _missing_claimed_cores(cluster: ClusterState, driver: Driver, claim: Claim) -> int:
+def _cores_still_to_regain(cluster: ClusterState, driver: Driver, claim: Claim) -> int:
     return claim.cores - sum(application.cores_granted for application in cluster.active_applications_of_driver(driver))
 
 
 def _launch_or_reserve_executors(cluster: ClusterState, driver: Driver, now: Now) -> bool:
     """Launch or reserve the executors that a driver claims. Return False if the claim is met or has expired."""
-    claim, until_s = driver.claim, ensure_claim_deadline_s(cluster, driver, now)
+    claim, until_s = driver.claim, get_or_start_capacity_hold_timer(cluster, driver, now)
     if claim is None or until_s <= now.boot_s:
         return False
     queue, profile = cluster.ledger.effective_queue_name(driver), claim.profile
     for application in cluster.active_applications_of_driver(driver)[-1:]:
         if not application.is_driver_unresponsive and OR not in application.description.spark_line:
             for profile_id in application.profiles:
-                _launch_requested_executors(cluster, driver, application, profile_id, _missing_claimed_cores(cluster, driver, claim), now)
+                _launch_requested_executors(cluster, driver, application, profile_id, _cores_still_to_regain(cluster, driver, claim), now)
             wanted = applications.remaining_executor_demand(cluster, application, application.description.profile.id)
             if (
-                wanted.cores_left < wanted.cores_per_assignment
-                or _missing_claimed_cores(cluster, driver, claim) < wanted.cores_per_assignment
+                wanted.cores_left < wanted.min_cores_per_executor
+                or _cores_still_to_regain(cluster, driver, claim) < wanted.min_cores_per_executor
             ):
                 return False
             if wanted.needs_more_executors:  # The application cannot use the capacity that is still free.
@@ -148,7 +148,7 @@ def _launch_requested_executors(
 ) -> None:
     """Launch the executors that an application requests, with up to `cores` cores."""
     wanted = applications.remaining_executor_demand(cluster, application, profile_id)
-    if not wanted.needs_more_executors or cores < wanted.cores_per_assignment or cluster.is_demand_postponed(application.id, profile_id):
+    if not wanted.needs_more_executors or cores < wanted.min_cores_per_executor or cluster.is_demand_postponed(application.id, profile_id):
         return
     if held := cluster.reservations.list_for_owner(driver.id, "restart"):
         cluster.release_reservations(*held, *cluster.reservations.list_for_owner(application.id, "first executor"))

@@ -441,17 +441,17 @@ class Demand:
     @property
     def min_executor_requirements(self) -> Shape:
         """The requirements of the smallest possible executor."""
-        return build_requirements_tuple(self.cores_per_assignment, self.memory_mb, self.line, self.needs)
+        return build_requirements_tuple(self.min_cores_per_executor, self.memory_mb, self.line, self.needs)
 
     @property
-    def cores_per_assignment(self) -> int:
+    def min_cores_per_executor(self) -> int:
         """The number of cores assigned at a time. Partial executors are never assigned (SPARK-8881)."""
         return 1 if self.cores_per_executor is None else self.cores_per_executor
 
     @property
     def needs_more_executors(self) -> bool:
         """Whether the core and executor limits allow at least one more executor."""
-        return self.cores_left >= self.cores_per_assignment and self.executors_left > 0
+        return self.cores_left >= self.min_cores_per_executor and self.executors_left > 0
 
     def subtract_one_executor(self, cores: int) -> Demand:
         """Return the demand that remains after one executor with this many cores."""
@@ -464,7 +464,7 @@ def plan_cores_per_worker(demand: Demand, free: Sequence[Free], spread_out: bool
     free: the free capacity of the workers that fit at least one executor, in the order of the selection policy.
     amounts: the free custom resources of these workers, if the demand needs any.
     """
-    unit, single = demand.cores_per_assignment, demand.cores_per_executor is None
+    unit, single = demand.min_cores_per_executor, demand.cores_per_executor is None
     budget = min(demand.cores_left, sum(cores for cores, _ in free))
     # Compute how many times `unit` cores fit on each worker. Each executor needs a fixed amount of memory, so free memory also limits the
     # count. That limit does not apply if each worker gets only one executor with all assigned cores (`single`).

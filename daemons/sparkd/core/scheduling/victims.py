@@ -57,7 +57,7 @@ class Search:
     def plan_placement_on_worker(self, worker: Worker, made: Reservation | None = None) -> Plan | None:
         """Return how the reservation gets its capacity on a worker, or None if it cannot. made: the reservation, if it exists already."""
         request, secured = self.request, self.tier is Tier.SECURED
-        free, processes = self._free_capacity_and_candidates(worker)
+        free, processes = self._free_capacity_and_possible_victims(worker)
         for one in takewhile(lambda other: other is not made, self.cluster.reservations.list_on_worker(worker.id)):
             left = tuple(map(sub, free, self._to_resource_vector(one.request)))
             if one.tier <= self.tier:
@@ -96,7 +96,7 @@ class Search:
             excess[name] = excess[name].subtract_size(Size(executor.cores, executor.memory_mb))
         return excess
 
-    def _free_capacity_and_candidates(self, worker: Worker) -> tuple[Vector, list[_Process]]:
+    def _free_capacity_and_possible_victims(self, worker: Worker) -> tuple[Vector, list[_Process]]:
         """Return a worker's capacity that is free or about to be free, and the processes whose capacity the reservation may count on."""
         cluster, names, secured = self.cluster, [name for name, _ in self.request.needs], self.tier is Tier.SECURED
         waiting, unused, processes = cluster.applications.get(self.owner), worker.resources_free, []

@@ -33,7 +33,7 @@ def _cluster_if_leader(daemon: MasterInterface) -> Cluster | None:
 def master_gauges(daemon: MasterInterface) -> Gauges:
     """Return the gauges of Spark's MasterSource."""
     cluster = _cluster_if_leader(daemon)
-    counts = views.counts_without_drivers(cluster) if cluster is not None else views.NONE
+    counts = views.count_workers_and_applications(cluster) if cluster is not None else views.NONE
     return {
         "master.aliveWorkers": counts.workers.get("ALIVE", 0),
         "master.apps": sum(counts.applications.get(state.value, 0) for state in ApplicationState if not state.is_final),
@@ -77,7 +77,7 @@ def add_json_routes(app: web.Application, paths: Iterable[str], gauges: Callable
     pacer = get_or_create_pacer(app)
 
     async def handle_gauges_request(_: web.Request) -> web.Response:
-        text = await pacer.run_steps(run_as_single_step(lambda: format_gauges_json(gauges())), limited=False)
+        text = await pacer.run_generator_cooperatively(run_as_single_step(lambda: format_gauges_json(gauges())), limited=False)
         return web.Response(text=text, content_type="text/json", charset="utf-8", headers=NO_STORE)
 
     for path in dict.fromkeys(paths):

@@ -56,7 +56,7 @@ class Ensemble:
         finally:
             self._probed_s, self._task = time.monotonic(), None
 
-    def serving_metrics(self) -> Iterator[Metric]:
+    def server_availability_metrics(self) -> Iterator[Metric]:
         """Yield the latest probe results. A server that does not allow the `srvr` command has no serving state."""
         serving = GaugeMetricFamily(
             "sparkd_zookeeper_serving", "1 if the ZooKeeper server is serving requests, otherwise 0.", labels=("server",)

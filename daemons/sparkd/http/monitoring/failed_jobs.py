@@ -26,7 +26,7 @@ def find_failed_exclusive_jobs(cluster: Cluster, now_ms: int) -> Steps[list[Driv
 
     def record_latest_runs(batch: Sequence[Driver]) -> None:
         for driver in batch:
-            if driver.description.exclusive and _supersedes_earlier_runs(driver):
+            if driver.description.exclusive and _counts_as_latest_run(driver):
                 key = exclusive_name_key_or_id(driver)
                 if key not in last_runs or driver.number > last_runs[key].number:
                     last_runs[key] = driver
@@ -45,6 +45,6 @@ def _result_recorded_ms(driver: Driver) -> int:
     return driver.story[-1][0] if driver.story else driver.ended_ms
 
 
-def _supersedes_earlier_runs(driver: Driver) -> bool:
+def _counts_as_latest_run(driver: Driver) -> bool:
     # A stream never finishes, so its submission counts. Other alerts report a stream that waits or keeps crashing.
     return driver.description.supervise or driver.state is DriverState.FINISHED or _has_failed(driver)

@@ -32,9 +32,9 @@ class LastBackup:
         await asyncio.wait([self._task], timeout=TIMEOUT_S)
 
     def _read_backup_metrics(self) -> None:
-        self.figures = self._read_last_backup_record() | self._read_daily_backups()
+        self.figures = self._read_last_backup_record() | self._read_daily_backup_metrics()
 
-    def _read_daily_backups(self) -> dict[str, float]:
+    def _read_daily_backup_metrics(self) -> dict[str, float]:
         if self._backup_dir is None:
             return {}
         age_s = backup_directory.newest_backup_age_s(self._backup_dir, time.time())

@@ -202,7 +202,7 @@ class MasterCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield the master's metrics."""
-        yield from self._ensemble.serving_metrics()
+        yield from self._ensemble.server_availability_metrics()
         yield from self._ensemble.certificate_metrics()
         yield from to_metric_families(self._last_backup.figures)
         yield from self._disks.disk_space_metrics()
@@ -338,7 +338,7 @@ def add_metrics_routes(
     async def scrape_metrics() -> bytes:
         await collector.refresh_measurements()
         return (
-            await pacer.run_steps(collector.render_prometheus_text(registry))
+            await pacer.run_generator_cooperatively(collector.render_prometheus_text(registry))
             if isinstance(collector, MasterCollector)
             else generate_latest(registry)
         )

@@ -74,7 +74,7 @@ class HealthReport:
             driver_ids.extend(driver.id for driver in batch if driver.recent_starts and is_in_crash_loop(driver, now_ms))
 
         if cluster is not None:
-            await self._pacer.run_steps(visit_in_batches(list(cluster.drivers.values()), collect_crash_looping_ids))
+            await self._pacer.run_generator_cooperatively(visit_in_batches(list(cluster.drivers.values()), collect_crash_looping_ids))
         return driver_ids
 
     async def _query_all_worker_metrics(self) -> dict[str, Json]:

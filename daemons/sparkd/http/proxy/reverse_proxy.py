@@ -100,14 +100,14 @@ class ReverseProxy:
 
     def add_routes(self, app: web.Application) -> None:
         """Add the proxy routes and the HTTP client session to the application."""
-        app.cleanup_ctx.append(self._hold_client_session)
+        app.cleanup_ctx.append(self._upstream_session_context)
         app.router.add_get(PREFIX + "{id}", self._redirect_to_trailing_slash)
         app.router.add_route("*", PREFIX + "{id}/{path:.*}", self.forward_to_web_ui)
         if self.daemon.settings.web.tls and self.daemon.settings.web.history_url:
             app.router.add_get(HISTORY_PATH, redirect_to_trailing_slash)
             app.router.add_route("*", HISTORY_PATH + "/{path:.*}", self.forward_to_history_server)
 
-    async def _hold_client_session(self, _: web.Application) -> AsyncIterator[None]:
+    async def _upstream_session_context(self, _: web.Application) -> AsyncIterator[None]:
         async with new_upstream_session() as self._session:
             yield
 
@@ -149,7 +149,7 @@ class ReverseProxy:
             headers = {name: value for name, value in headers.items() if not name.lower().startswith(("x-forwarded-", "forwarded"))}
             headers["X-Forwarded-Context"] = urlsplit(prefix).path
         async with (
-            new_upstream_session(separation.single_connection_trace()) if app_id else contextlib.nullcontext(self._session) as session
+            new_upstream_session(separation.build_single_connection_guard()) if app_id else contextlib.nullcontext(self._session) as session
         ):
             for origin in targets:
                 try:
@@ -186,7 +186,7 @@ class ReverseProxy:
         application = cluster.find_application(owner) if cluster is not None else None
         if (
             application
-            and scope.may_operate_but_not_change(request, application.description.owner)
+            and scope.may_kill_but_not_read_settings(request, application.description.owner)
             and may_be_environment_page(request.rel_url.raw_path)
         ):
             return plain_text_response(

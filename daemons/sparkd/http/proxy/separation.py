@@ -54,7 +54,7 @@ def kill_confirmation_page(request: web.Request, owner: str) -> web.Response:
     return web.Response(status=403, text=page, content_type="text/html", headers=NO_STORE)
 
 
-def single_connection_trace() -> aiohttp.TraceConfig:
+def build_single_connection_guard() -> aiohttp.TraceConfig:
     """Return a trace configuration with which a session raises WrongApplication instead of opening a second connection."""
     trace, opened = aiohttp.TraceConfig(), False
 

@@ -47,7 +47,7 @@ async def _request_stages(tls: TlsFiles | None, application: Application, status
     if context is not None:
         async with new_upstream_session() as session:
             origin = await upstream.discover_https_origin(session, origin)
-    async with new_upstream_session(separation.single_connection_trace()) as session:
+    async with new_upstream_session(separation.build_single_connection_guard()) as session:
         await separation.verify_application_id(session, origin, context, application.id)
         url = f"{origin}/api/v1/applications/{quote(application.id, safe='')}/stages"
         query = [("status", status) for status in statuses]

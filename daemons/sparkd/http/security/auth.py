@@ -254,7 +254,7 @@ def parse_keys_file(text: str) -> Iterator[tuple[bytes, float]]:
             yield parse_token_key(key), float(end) if end else float("inf")
 
 
-def _warn_of_old_key(remote: str | None, end_s: float) -> None:
+def _warn_of_rotated_signing_key(remote: str | None, end_s: float) -> None:
     until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(end_s))
     log.warning("event=rest_old_key source=%s until=%s why=the client signs with a rotated key; give it the new key", remote, until)
 
@@ -297,18 +297,18 @@ class Authenticator:
         # Clients reuse tokens, so the signature check is cached. Expiry and revocation are checked on every request.
         self._cached = functools.lru_cache(KNOWN_TOKENS)(self._verify_with_any_key)
         self._allowed = functools.lru_cache(KNOWN_ADDRESSES)(self._is_in_allowed_network)
-        self._warn_once = functools.lru_cache(KNOWN_ADDRESSES)(_warn_of_old_key)
+        self._warn_once = functools.lru_cache(KNOWN_ADDRESSES)(_warn_of_rotated_signing_key)
         self._warn_of_expiry_once = functools.lru_cache(KNOWN_TOKENS)(_warn_of_expiry)
         self._log_limit = LogLimit("rest_keys_unreadable")
         self.old_key_requests = 0
 
-    def decode_verified_token(self, token: str) -> SignedToken:
+    def verify_signature_and_decode(self, token: str) -> SignedToken:
         """Return the content of a token that one of the keys has signed. Raises BadToken."""
         return self._verify_token_cached(token)[0]
 
     def signing_key_ids(self) -> tuple[str, ...]:
         """Return the ids of all signing keys."""
-        return tuple(dict.fromkeys(map(fingerprint, (self._settings.token_key, *(key for key, _ in self._read_additional_keys())))))
+        return tuple(dict.fromkeys(map(fingerprint, (self._settings.token_key, *(key for key, _ in self._read_signing_keys_file())))))
 
     def _verify_token_cached(self, token: str) -> tuple[SignedToken, float]:
         if self._listed is not None and (users := self._listed()) is not self._users:
@@ -321,12 +321,12 @@ class Authenticator:
         try:
             return verify_token_against_users(token, self._settings.token_key, self._users), float("inf")
         except WrongSignature:
-            for key, end_s in self._read_additional_keys():
+            for key, end_s in self._read_signing_keys_file():
                 with contextlib.suppress(WrongSignature):
                     return verify_token_against_users(token, key, self._users), end_s
             raise
 
-    def _read_additional_keys(self) -> list[tuple[bytes, float]]:
+    def _read_signing_keys_file(self) -> list[tuple[bytes, float]]:
         path = self._settings.token_keys_file
         try:
             return list(parse_keys_file(read_secret(path).decode("ascii"))) if path is not None and path.exists() else []
@@ -338,7 +338,7 @@ class Authenticator:
             log.error("event=rest_keys_unreadable file=%s why=%s", path, why)
         return []
 
-    def find_rejection(self, remote: str | None, headers: Mapping[str, str]) -> Rejection | None:
+    def find_authentication_error(self, remote: str | None, headers: Mapping[str, str]) -> Rejection | None:
         """Return the reason to reject a request, or None if its client is authenticated."""
         found = self.identify_client(remote, headers)
         return found if isinstance(found, Rejection) else None

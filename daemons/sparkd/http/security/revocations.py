@@ -42,7 +42,7 @@ def parse_revocation_request(
         until_ms = now_ms + SESSION_S * 1000 if kind == "session" else 0
         return Revocation(kind, name, now_ms, by, until_ms), {"message": message, "subject": None, "role": None}
     try:
-        token = gate.decode_verified_token(value)
+        token = gate.verify_signature_and_decode(value)
     except BadToken as error:
         raise BadBody(400, f"Nothing was revoked, because this is not a token of this cluster: {error}.") from None
     until_ms = int(token.validity.end_s * 1000) + 1 if 0 < token.validity.end_s < 2**40 else 0

@@ -34,7 +34,7 @@ class Sessions:
         self.cookie = f"{'__Host-' if self.secure else ''}sparkd-{fingerprint(settings.cluster_name.encode())[:8]}"
         self._value = re.compile(rf"(?:^|;) *{self.cookie}=([\w.-]+)")
 
-    def create_session(self, name: str) -> tuple[str, str]:
+    def create_session_cookie(self, name: str) -> tuple[str, str]:
         """Return the id and the cookie value of a new session. The user must have just logged in."""
         user, now_s, session_id = self.users.find_user_with_password(name), round(time.time(), 3), f"{name}:{secrets.token_hex(12)}"
         assert user is not None  # noqa: S101 The caller has verified the password.

@@ -134,7 +134,7 @@ def _group_recent_failures(cluster: Cluster, completed: Iterable[Job], now_ms: i
         has_failed = job.entity.state in ("FAILED", "ERROR")
         if has_failed and _schedule_name(job) not in schedules:
             groups.setdefault((job.user, job.entity.description.name or job.name), []).append(job)
-        if budget.spend_and_check_exhausted(STATE_UNITS * (8 if has_failed else 1)):
+        if budget.add_cost_and_should_yield(STATE_UNITS * (8 if has_failed else 1)):
             yield
     return list(groups.values())
 
@@ -148,7 +148,7 @@ def _build_failed_job_item(same_name: Sequence[Job], causes: FailureCauses) -> I
     job, *earlier = same_name
     entity = job.entity
     if isinstance(entity, Driver):
-        cause = causes.get_cause_and_start_fetch(entity, job.applications)
+        cause = causes.get_cause_and_prefetch_exception(entity, job.applications)
     else:
         cause = Cause(ui_format.truncate_with_ellipsis(entity.executor_failure or entity.message, CAUSE_LENGTH))
     return _build_job_item(job, job.state, cause, entity.ended_ms, f"{len(earlier)} more failed with this name." if earlier else "")
@@ -162,7 +162,7 @@ def _find_stuck_jobs(cluster: Cluster, jobs: JobList, now_ms: int) -> Steps[list
             items.append(item)
         if len(items) > ROWS_PER_KIND:
             break
-        if budget.spend_and_check_exhausted(SIZE_UNITS):
+        if budget.add_cost_and_should_yield(SIZE_UNITS):
             yield
     return items
 
@@ -175,7 +175,7 @@ def _build_item_if_stuck(cluster: Cluster, job: Job, now_ms: int) -> Item | None
         return _build_job_item(
             job, "CRASH LOOP", Cause(f"The driver keeps failing, and has started {driver.runs} times."), job.submitted_ms
         )
-    if warning := cluster.oversized_job_warning(job.entity, job.applications):
+    if warning := cluster.job_cannot_run_warning(job.entity, job.applications):
         return _build_job_item(job, "CANNOT RUN", Cause(warning), job.submitted_ms)
     return None
 

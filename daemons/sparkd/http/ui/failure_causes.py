@@ -48,7 +48,7 @@ def describe_recorded_cause(driver: Driver, applications: Sequence[Application] 
     if driver.killed_by:
         return f"killed by {ui_format.truncate_with_ellipsis(driver.killed_by, CAUSE_LENGTH)}"
     message = driver.message or f"exit code {format_exit_code(driver.exit_code) or 'unknown'}"
-    parts = (message.rstrip("."), executor_failures.last_failure_for_driver(driver, applications))
+    parts = (message.rstrip("."), executor_failures.last_executor_failure_of_driver(driver, applications))
     return ui_format.truncate_with_ellipsis(". ".join(filter(None, parts)), CAUSE_LENGTH)
 
 
@@ -61,7 +61,7 @@ class FailureCauses:
         self._fetching: set[str] = set()
         self._tasks = Tasks("failure causes")
 
-    def get_cause_and_start_fetch(self, driver: Driver, applications: Sequence[Application] = ()) -> Cause:
+    def get_cause_and_prefetch_exception(self, driver: Driver, applications: Sequence[Application] = ()) -> Cause:
         """Return the cause of a completed driver's result, and start to fetch its exception if that is missing."""
         text = describe_recorded_cause(driver, applications)
         if driver.state is not DriverState.FAILED or driver.timed_out or not driver.worker_id:

@@ -45,7 +45,7 @@ def cross_site_error(headers: Mapping[str, str], public_url: str = "") -> str | 
     return None if host and host in own else f"The request comes from another site ({truncate_with_ellipsis(sender, 100)})."
 
 
-def host_for_rebinding_check(headers: Mapping[str, str]) -> str:
+def host_to_check_for_dns_rebinding(headers: Mapping[str, str]) -> str:
     """Return the name in the Host header if it must be checked for DNS rebinding.
 
     Return "" if no check is needed: the client is not a browser, or the host is an IP address or a name without a dot.

@@ -39,7 +39,7 @@ class ScheduledRun:
     schedule_exists: bool
 
 
-def find_scheduled_run(cluster: Cluster, driver: Driver) -> ScheduledRun | None:
+def find_driver_schedule_and_time(cluster: Cluster, driver: Driver) -> ScheduledRun | None:
     """Return a driver's schedule and scheduled time, or None if no schedule has started the driver."""
     environment = driver.description.environment
     if not driver.description.is_started_by_schedule:

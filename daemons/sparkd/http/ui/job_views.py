@@ -56,7 +56,7 @@ def build_job_view(cluster: Cluster, view: ui_views.ClusterView, job: Job, progr
         memory_mb=memory_mb,
         usage=measurements.total_usage(usages),
         name=job.entity.description.name[:SEARCHED_LENGTH],
-        size_warning=cluster.oversized_job_warning(job.entity, job.applications),
+        size_warning=cluster.job_cannot_run_warning(job.entity, job.applications),
     )
 
 
@@ -78,7 +78,7 @@ def explain_queued_jobs(cluster: Cluster, whole: Cluster, jobs: Sequence[Job]) -
     reasons = {}
     for driver in drivers:
         reasons[driver.id] = ui_views.explain_job_state(cluster, driver.id, views.queue_position(queue, driver))
-        if budget.spend_and_check_exhausted(5 * len(whole.workers) + 2 * len(placed) + 5 * len(whole.applications)):
+        if budget.add_cost_and_should_yield(5 * len(whole.workers) + 2 * len(placed) + 5 * len(whole.applications)):
             yield
     return reasons
 

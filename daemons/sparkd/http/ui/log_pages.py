@@ -52,14 +52,14 @@ class LogName:
     stream: str
 
     @property
-    def process_query_parameters(self) -> dict[str, str]:
+    def driver_or_executor_url_params(self) -> dict[str, str]:
         """The query parameters that select the process."""
         if self.kind == "driver":
             return {"driverId": self.owner, "attempt": str(self.number)}
         return {"appId": self.owner, "executorId": str(self.number)}
 
     @property
-    def process_label(self) -> str:
+    def attempt_or_executor_label(self) -> str:
         """The process within its job, such as "attempt 2"."""
         return f"{'attempt' if self.kind == 'driver' else 'executor'} {self.number}"
 
@@ -117,7 +117,7 @@ def log_slice_response(found: LogSlice) -> web.Response:
     return web.Response(body=found.text, headers=TEXT_HEADERS | headers)
 
 
-def describe_gaps(start: LogPart) -> list[str]:
+def describe_missing_log_parts(start: LogPart) -> list[str]:
     """Return the sentences that say which parts of a log are missing. `start` is the result of a read at offset 0."""
     found = start.found
     sentences = [start.warning] if start.warning else []
@@ -132,9 +132,9 @@ def describe_gaps(start: LogPart) -> list[str]:
     return sentences
 
 
-def download_file_name(name: LogName, is_complete: bool) -> str:
+def file_name_for_download(name: LogName, is_complete: bool) -> str:
     """Return the name of a downloaded log."""
-    stem = re.sub(r"[^A-Za-z0-9_-]", "-", f"{name.owner[:100]}-{name.process_label}-{name.stream}")
+    stem = re.sub(r"[^A-Za-z0-9_-]", "-", f"{name.owner[:100]}-{name.attempt_or_executor_label}-{name.stream}")
     return f"{stem}{'' if is_complete else '-partial'}.txt"
 
 
@@ -143,8 +143,8 @@ def add_log_routes(app: web.Application, path: str, open_log: OpenLog, render: R
     app.router.add_get(path, redirect_to_trailing_slash)
     app.router.add_get(f"{path}/", partial(_handle_log_page, open_log, render))
     app.router.add_get(f"{path}/part", partial(_handle_log_range, open_log))
-    app.router.add_get(f"{path}/raw", partial(_stream_complete_log, open_log, "inline"))
-    app.router.add_get(f"{path}/download", partial(_stream_complete_log, open_log, "attachment"))
+    app.router.add_get(f"{path}/raw", partial(_handle_log_download, open_log, "inline"))
+    app.router.add_get(f"{path}/download", partial(_handle_log_download, open_log, "attachment"))
 
 
 async def _handle_log_page(open_log: OpenLog, render: Render, request: web.Request) -> web.Response:
@@ -160,7 +160,7 @@ async def _handle_log_page(open_log: OpenLog, render: Render, request: web.Reque
         "log": log,
         "slice": ui_views.build_log_page_range(found.begin, found.end, found.total, length, first=start.found.begin),
         "text": ui_format.decode_log_for_display(found.text),
-        "gaps": describe_gaps(start),
+        "gaps": describe_missing_log_parts(start),
         "is_complete_copy": start.is_copy and not start.found.begin,
     }
     return render(request, "log.html.j2", values, HTTPStatus.OK)
@@ -178,19 +178,19 @@ async def _handle_log_range(open_log: OpenLog, request: web.Request) -> web.Resp
     return response
 
 
-async def _stream_complete_log(open_log: OpenLog, disposition: str, request: web.Request) -> web.StreamResponse:
+async def _handle_log_download(open_log: OpenLog, disposition: str, request: web.Request) -> web.StreamResponse:
     """Stream a log up to its current end. If a part is missing, the first lines and the file name say so."""
     try:
         log = await open_log(request)
         start = await log.read(0, 0)
     except NoLog as error:
         return plain_text_response(error.status, str(error))
-    gaps = describe_gaps(start)
+    gaps = describe_missing_log_parts(start)
     if not log.ended:
         gaps.append("The process had not ended when this log was read, so later output is missing.")
     preface = "".join(f"[sparkd: {sentence}]\n" for sentence in gaps).encode()
     response = web.StreamResponse(headers=TEXT_HEADERS)
-    response.headers["Content-Disposition"] = f'{disposition}; filename="{download_file_name(log.name, is_complete=not gaps)}"'
+    response.headers["Content-Disposition"] = f'{disposition}; filename="{file_name_for_download(log.name, is_complete=not gaps)}"'
     response.content_length = len(preface) + start.found.total - start.found.begin
     if request.method == "HEAD":
         return response

@@ -14,7 +14,7 @@ from ...errors import NotAlive, NotDurable
 from ...util.clock import unix_time_ms
 from ..interfaces import MasterInterface
 from ..proxy import upstream
-from ..security.access import password_login
+from ..security.access import authenticate_by_password
 from ..security.auth import Rejection
 from ..security.sessions import Sessions
 from .guard import cross_site_error
@@ -55,11 +55,11 @@ class LoginPages:
             return await self._render_login_page(request, notice=why, status=HTTPStatus.FORBIDDEN)
         form = await read_form(request)
         name, password, destination = (form.get(field, [""])[0] for field in ("name", "password", "next"))
-        found = await password_login(self._sessions.users, name.strip(), password.encode(), request.remote or "")
+        found = await authenticate_by_password(self._sessions.users, name.strip(), password.encode(), request.remote or "")
         if isinstance(found, Rejection):
             status = HTTPStatus.FORBIDDEN if found.status == HTTPStatus.UNAUTHORIZED else found.status  # 401 needs a challenge.
             return await self._render_login_page(request, destination, name, found.why, status)
-        session_id, value = self._sessions.create_session(found.name)
+        session_id, value = self._sessions.create_session_cookie(found.name)
         audit.record(
             "login", found.name, "accepted", actor=audit.Actor(request.remote or "", found.name, found.role, f"session:{session_id}")
         )
@@ -76,13 +76,13 @@ class LoginPages:
             try:
                 await self._daemon.revoke(self._sessions.build_logout_revocation(identity, unix_time_ms()))
             except (NotAlive, NotDurable):
-                if not await self._forward_logout(request):
+                if not await self._forward_logout_to_leader(request):
                     notice = "You have logged out. The leader did not confirm it, so other masters may still accept a copy of your cookie."
                     response = await self._render_login_page(request, notice=notice, status=HTTPStatus.SERVICE_UNAVAILABLE)
             audit.record("logout", identity.name, "accepted" if response.status == HTTPStatus.SEE_OTHER else "unknown")
         return self._set_session_cookie(response, "")
 
-    async def _forward_logout(self, request: web.Request) -> bool:
+    async def _forward_logout_to_leader(self, request: web.Request) -> bool:
         """Send a logout to the leader, which alone can store it. Return whether the leader has stored it."""
         leader, tls = self._daemon.leader(), self._daemon.settings.web.tls
         if leader is None or leader == self._daemon.address() or FORWARDED in request.headers:

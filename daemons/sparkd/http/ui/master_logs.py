@@ -32,10 +32,10 @@ class MasterLogs:
 
     def add_routes(self, app: web.Application, render: Render) -> None:
         """Add the routes and the HTTP client session to the application."""
-        app.cleanup_ctx.append(self._hold_client_session)
+        app.cleanup_ctx.append(self._worker_session_context)
         add_log_routes(app, "/logs", self._open_log, render)
 
-    async def _hold_client_session(self, _: web.Application) -> AsyncIterator[None]:
+    async def _worker_session_context(self, _: web.Application) -> AsyncIterator[None]:
         async with log_relay.new_worker_session() as self._session:
             yield
 
@@ -59,7 +59,7 @@ class MasterLogs:
             raise NoLog(error.status, str(error)) from None
         name = replace(name, number=source.number)
         if source.worker and source.worker.protocol != "sparkd" and (url := ui_format.safe_url(source.worker.web_ui)):
-            query = urlencode({**name.process_query_parameters, "logType": name.stream})
+            query = urlencode({**name.driver_or_executor_url_params, "logType": name.stream})
             raise web.HTTPFound(f"{self._pages.settings.page_of(url, source.worker.id)}/logPage/?{query}")
         job = Job(entity)
         attempts = [row.number for row in attempt_rows(job.driver)] if job.driver else []

@@ -23,20 +23,20 @@ from ...core import diagnosis, executor_failures, expected_workers, job_options,
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
-from ...core.ownership import may_change_work, may_kill_or_pause_work, may_open_history_server
+from ...core.ownership import is_owner_or_admin, may_kill_or_pause_work, may_open_history_server
 from ...core.states import MasterStatus
-from ...errors import NotAlive, NotDurable, retry_advice
+from ...errors import NotAlive, NotDurable, interrupted_request_advice
 from ...schedules.status import Status
 from ...shared.secret_keys import redact_settings
 from ...util.clock import unix_time_ms
 from .. import scope, views, workers_file
 from ..interfaces import MasterInterface
 from ..jobs import Job, JobList, find_job, job_row
-from ..live import add_leader_route, add_live_updates_route, master_event, masters_fingerprint
+from ..live import add_leader_route, add_live_updates_route, build_master_status_event, masters_fingerprint
 from ..log_relay import fetch_stderr_tail
 from ..pacing import get_or_create_pacer
 from ..progress import ProgressSource, get_or_create_progress_source
-from ..responses import Handler, respond_in_steps_after_commit
+from ..responses import Handler, build_stepwise_after_commit_handler
 from ..schedule_routes import list_statuses, visible_settings
 from ..security.access import HISTORY_PATH, request_identity
 from ..security.sessions import Sessions
@@ -48,7 +48,7 @@ from . import header as ui_head
 from . import views as ui_views
 from .failure_causes import FailureCauses
 from .filters import STATES, Filters
-from .job_page import attempt_rows, find_scheduled_run
+from .job_page import attempt_rows, find_driver_schedule_and_time
 from .job_views import JobView, build_job_view, collect_alert_messages, estimate_job_view_cost, explain_queued_jobs
 from .login import LoginPages
 from .master_logs import MasterLogs
@@ -102,11 +102,11 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission_workers)):
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
-    schedule_form = partial(ui.check_and_apply_form, ScheduleForms(daemon, ui.render_message_page).handle_form, schedule_page_path)
+    schedule_form = partial(ui.handle_form_if_allowed, ScheduleForms(daemon, ui.render_message_page).handle_form, schedule_page_path)
     for action in ("run", "pause", "resume"):
         app.router.add_post(f"/schedule/{{name}}/{action}", schedule_form)
     MasterLogs(daemon, ui.pages).add_routes(app, ui.render_uncached_page)
-    add_live_updates_route(app, partial(master_event, daemon), daemon.wait_for_change)
+    add_live_updates_route(app, partial(build_master_status_event, daemon), daemon.wait_for_change)
     add_leader_route(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
     app.on_cleanup.append(lambda _: ui.causes.close())
@@ -127,10 +127,10 @@ def _may_kill(request: web.Request) -> bool:
 
 
 def _may_read_arguments(request: web.Request, entity: Driver | Application) -> bool:
-    return may_change_work(request_identity(request), entity.description.owner)
+    return is_owner_or_admin(request_identity(request), entity.description.owner)
 
 
-def _may_read_history(request: web.Request) -> bool:
+def _may_open_history_server(request: web.Request) -> bool:
     client = request_identity(request)
     return may_open_history_server(client, client.user)
 
@@ -151,9 +151,9 @@ def _job_page_path(prefix: str, _: web.Request, form: Form) -> str:
     return prefix + quote(form.get("id", [""])[0], safe="")
 
 
-def _describe_request_outcome(error: NotAlive) -> str:
+def _rejected_request_advice(error: NotAlive) -> str:
     """Return the sentence that says whether a rejected request may have taken effect."""
-    return retry_advice(error) or " No action was taken."
+    return interrupted_request_advice(error) or " No action was taken."
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,7 +169,7 @@ class CachedPage:
     headers: Mapping[str, str]
     code: int
 
-    def is_fresh(self, status: MasterStatus, cluster: Cluster | None, version: int, now_s: float) -> bool:
+    def is_cached_page_fresh(self, status: MasterStatus, cluster: Cluster | None, version: int, now_s: float) -> bool:
         """Return whether the cached page can be reused.
 
         A page is reused for SAME_S seconds if the cluster is unchanged. After a change, it is reused until its age reaches REST_FACTOR
@@ -198,7 +198,7 @@ class MasterPages:
 
         If the master loses leadership during the build, the page could show changes that were never saved. The page is then built again.
         """
-        respond = respond_in_steps_after_commit(self.daemon, partial(self.get_or_build_page, make))
+        respond = build_stepwise_after_commit_handler(self.daemon, partial(self.get_or_build_page, make))
 
         async def handle_page(request: web.Request) -> web.StreamResponse:
             await self.pages.load_templates()
@@ -242,7 +242,7 @@ class MasterPages:
         key = (request.path_qs, client.role, visible_owners, _has_session(request), client.single_sign_on)
         entry = self._cache.get(key)
         status, cluster, version = self.daemon.status(), self.daemon.cluster(), self.daemon.state_version()
-        if entry is None or not entry.is_fresh(status, cluster, version, time.monotonic()):
+        if entry is None or not entry.is_cached_page_fresh(status, cluster, version, time.monotonic()):
             answer, cost_s = yield from run_and_measure_time(make(request), time.monotonic)
             body = answer.body if isinstance(answer.body, bytes) else b""
             source = weakref.ref(cluster) if cluster is not None else None
@@ -275,7 +275,7 @@ class MasterPages:
                 "has_session": _has_session(request),
                 # Such a browser has a login only at its proxy, which selects the leader.
                 "behind_proxy": request_identity(request).single_sign_on,
-                "history_url": history_url if _may_read_history(request) else "",
+                "history_url": history_url if _may_open_history_server(request) else "",
                 **values,
             },
             status,
@@ -415,33 +415,33 @@ class MasterPages:
             "progress": progress,
             "timeline": build_timeline(progress.stages if progress else (), unix_time_ms()),
             "alerts": messages,
-            "cannot_run": bool(cluster.oversized_job_warning(job.entity, job.applications)),
+            "cannot_run": bool(cluster.job_cannot_run_warning(job.entity, job.applications)),
             "why": [sentence for sentence in ui_views.explain_job_state(cluster, entity_id, ahead) if sentence not in " ".join(messages)],
         }
         if job.driver is not None:
-            values |= yield from self._driver_details(request, cluster, job.driver, job.applications)
+            values |= yield from self._build_driver_page_values(request, cluster, job.driver, job.applications)
         return (yield from self._render_template_steps(request, template, values))
 
     def _diagnose_job(self, cluster: Cluster, job: Job) -> list[str]:
         """Return the causes of a job's failure or lack of executors, and its notices. They are too expensive for the overview's rows."""
         if isinstance(job.entity, Application):
-            return [cluster.application_executor_warning(job.entity)]
+            return [cluster.application_no_executors_warning(job.entity)]
         causes = self._failure_causes(cluster, job.entity, job.applications)
         notices = measurements.driver_notices(cluster.workers, job.entity)
         return [
             *causes,
-            cluster.driver_executor_warning(job.id, job.applications),
+            cluster.driver_no_executors_warning(job.id, job.applications),
             *diagnosis.format_driver_notices(notices.texts, notices.omitted),
         ]
 
     def _failure_causes(self, cluster: Cluster, driver: Driver, applications: Sequence[Application]) -> Sequence[str]:
         stderr = self.stderr.get_cached_stderr(driver)
-        executor_causes = executor_failures.last_failure_for_driver(driver, applications)
+        executor_causes = executor_failures.last_executor_failure_of_driver(driver, applications)
         return diagnosis.combine_failure_messages(
             executor_causes, stderr.cause if stderr else "", cluster.job_heap_sizes_mb(driver, applications)
         )
 
-    def _driver_details(
+    def _build_driver_page_values(
         self, request: web.Request, cluster: Cluster, driver: Driver, applications: Sequence[Application]
     ) -> Steps[dict[str, object]]:
         linked = applications[::-1][:LINKED_APPLICATIONS]
@@ -454,26 +454,26 @@ class MasterPages:
             "stderr": self.stderr.get_cached_stderr(driver),
             "cause_is_known": driver.timed_out or bool(self._failure_causes(cluster, driver, applications)),
             "attempts": attempt_rows(driver),
-            "run": find_scheduled_run(cluster, driver),
+            "run": find_driver_schedule_and_time(cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }
 
     async def kill_driver(self, request: web.Request) -> web.Response:
         """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true is a sparkd extension."""
-        kill = partial(self._apply_kill_form, "driverId", partial(scope.kill_driver, self.daemon, request))
-        return await self.check_and_apply_form(kill, partial(_job_page_path, "/driver/?driverId="), request)
+        kill = partial(self._handle_kill_form, "driverId", partial(scope.kill_driver, self.daemon, request))
+        return await self.handle_form_if_allowed(kill, partial(_job_page_path, "/driver/?driverId="), request)
 
     async def kill_application(self, request: web.Request) -> web.Response:
         """Handle POST /app/kill/ with the fields id and terminate."""
-        kill = partial(self._apply_kill_form, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
-        return await self.check_and_apply_form(kill, partial(_job_page_path, "/app/?appId="), request)
+        kill = partial(self._handle_kill_form, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        return await self.handle_form_if_allowed(kill, partial(_job_page_path, "/app/?appId="), request)
 
-    async def _rejection_reason(self, request: web.Request) -> str | None:
+    async def _csrf_or_dns_rebinding_error(self, request: web.Request) -> str | None:
         """Return the reason to reject a state-changing request as CSRF or DNS rebinding, or None to accept it."""
         web_settings = self.daemon.settings.web
         public_url = web_settings.proxy or ""
-        why, host = ui_guard.cross_site_error(request.headers, public_url), ui_guard.host_for_rebinding_check(request.headers)
+        why, host = ui_guard.cross_site_error(request.headers, public_url), ui_guard.host_to_check_for_dns_rebinding(request.headers)
         if why is not None or not host:
             return why
         known = {self.daemon.settings.host, self.daemon.address().host, web_settings.public_host, *web_settings.allowed_hosts}
@@ -482,7 +482,7 @@ class MasterPages:
             return None
         return ui_guard.unknown_host_error(host)
 
-    async def check_and_apply_form(
+    async def handle_form_if_allowed(
         self, apply: Callable[[web.Request, Form], Awaitable[web.Response]], page: Callable[[web.Request, Form], str], request: web.Request
     ) -> web.Response:
         """Pass a form to `apply`, unless another site has sent the form or the web UI's actions are disabled.
@@ -490,7 +490,7 @@ class MasterPages:
         `page` returns the path of the page that has the form. A standby links to that page on the leader.
         """
         await self.pages.load_templates()
-        why = await self._rejection_reason(request)
+        why = await self._csrf_or_dns_rebinding_error(request)
         if why is not None:
             return self.render_message_page(request, HTTPStatus.FORBIDDEN, "Request rejected", f"{why} No action was taken.")
         if not self.pages.settings.kill_enabled:
@@ -501,14 +501,17 @@ class MasterPages:
         try:
             return await apply(request, form)
         except NotAlive as error:
-            values = {"heading": "Not the leader", "text": f"{error}.{_describe_request_outcome(error)}", "here": page(request, form)}
+            values = {"heading": "Not the leader", "text": f"{error}.{_rejected_request_advice(error)}", "here": page(request, form)}
             return self.render_uncached_page(request, "message.html.j2", values, HTTPStatus.SERVICE_UNAVAILABLE)
         except NotDurable as error:
             return self.render_message_page(
-                request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{retry_advice(error) or ' Try again.'}"
+                request,
+                HTTPStatus.SERVICE_UNAVAILABLE,
+                "State store write failed",
+                f"{error}{interrupted_request_advice(error) or ' Try again.'}",
             )
 
-    async def _apply_kill_form(
+    async def _handle_kill_form(
         self, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]], request: web.Request, form: Form
     ) -> web.Response:
         wanted = form.get("id", [""])[0]
@@ -523,7 +526,7 @@ class MasterPages:
 
     async def decommission_workers(self, request: web.Request) -> web.Response:
         """Handle POST /workers/kill?host=a&host=b. As in Spark, 404 means no worker matches, and 405 means the client is not allowed."""
-        why = await self._rejection_reason(request)
+        why = await self._csrf_or_dns_rebinding_error(request)
         if why is not None:
             return plain_text_response(HTTPStatus.FORBIDDEN, f"{why} No action was taken.")
         rule = self.pages.settings.decommission_allowed
@@ -542,8 +545,10 @@ class MasterPages:
         except NotAlive as error:
             return plain_text_response(
                 HTTPStatus.SERVICE_UNAVAILABLE,
-                f"{error}. Leader: {error.leader.web_ui if error.leader else 'unknown'}.{_describe_request_outcome(error)}",
+                f"{error}. Leader: {error.leader.web_ui if error.leader else 'unknown'}.{_rejected_request_advice(error)}",
             )
         except NotDurable as error:
-            return plain_text_response(HTTPStatus.SERVICE_UNAVAILABLE, f"The state store write failed: {error}{retry_advice(error)}")
+            return plain_text_response(
+                HTTPStatus.SERVICE_UNAVAILABLE, f"The state store write failed: {error}{interrupted_request_advice(error)}"
+            )
         return plain_text_response(HTTPStatus.OK if answer.ok else HTTPStatus.NOT_FOUND, answer.message)

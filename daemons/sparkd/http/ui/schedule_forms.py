@@ -11,7 +11,7 @@ from aiohttp import web
 from ...errors import ScheduleError
 from ...schedules import backfills
 from ..interfaces import MasterInterface
-from ..schedule_routes import ScheduleActions, request_fingerprint
+from ..schedule_routes import ScheduleActions, hash_request_id
 
 Form = Mapping[str, Sequence[str]]
 #: Returns a page with a status, a heading and a text.
@@ -38,14 +38,14 @@ class ScheduleForms:
         """Apply the action in the path, and redirect to the schedule's page unless there is an error or a warning."""
         action = request.path.rpartition("/")[2]
         try:
-            warning = await self._apply_action(request, action, form)
+            warning = await self._run_pause_or_resume_schedule(request, action, form)
         except ScheduleError as error:
             return self._message(request, HTTPStatus(error.status), f"Cannot {action} the schedule", str(error))
         if warning:
             return self._message(request, HTTPStatus.OK, "Accepted with a warning", warning)
         raise web.HTTPSeeOther(f"../{_schedule_query_string(request)}")
 
-    async def _apply_action(self, request: web.Request, action: str, form: Form) -> str:
+    async def _run_pause_or_resume_schedule(self, request: web.Request, action: str, form: Form) -> str:
         """Apply an action, and return its warning or ""."""
         if action == "pause":
             await self._actions.pause(request)
@@ -55,5 +55,5 @@ class ScheduleForms:
         time, request_id = (form.get(field, [""])[0] for field in ("for", "request_id"))
         if not time or not request_id:
             raise ScheduleError(400, "The form needs the fields for and request_id. No action was taken.")
-        runs = backfills.Request(request_fingerprint(request_id), time, failed=".." in time, queue=True)
+        runs = backfills.Request(hash_request_id(request_id), time, failed=".." in time, queue=True)
         return (await self._actions.request_runs(request, runs)).warning

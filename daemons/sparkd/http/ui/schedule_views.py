@@ -66,7 +66,7 @@ def find_run_failure_cause(cluster: Cluster, run: Run, causes: FailureCauses | N
     if driver is None:
         return Cause("The driver is no longer in the cluster's history.")
     return (
-        causes.get_cause_and_start_fetch(driver, cluster.applications_of_driver(driver.id))
+        causes.get_cause_and_prefetch_exception(driver, cluster.applications_of_driver(driver.id))
         if causes
         else Cause(describe_recorded_cause(driver))
     )
@@ -125,7 +125,7 @@ def build_run_history(cluster: Cluster, status: Status, causes: FailureCauses, n
     pending = {run.scheduled_time for run in status.runs if run.driver_id in cluster.drivers} | {status.due_time}
     pending.update(format_time_in_schedule_zone(schedule, unix_s) for backfill in schedule.backfills for unix_s in backfill.times_s)
 
-    def build_run_form(first_time: str | None, time: str) -> RunForm | None:
+    def build_manual_run_form(first_time: str | None, time: str) -> RunForm | None:
         if status.state == "BLOCKED" or time in pending:
             return None
         return RunForm(f"{first_time}..{time}" if first_time else time, _stable_run_request_id(status, time))
@@ -142,13 +142,13 @@ def build_run_history(cluster: Cluster, status: Status, causes: FailureCauses, n
                 active=active is not None,
                 duration_ms=max(0, now_ms - active.submitted_ms) if active else run.duration_ms,
                 cause=find_run_failure_cause(cluster, run, causes if run in fetched else None) if has_cause else None,
-                repeat=build_run_form(run.first_missed_time, run.scheduled_time) if run in status.failures else None,
+                repeat=build_manual_run_form(run.first_missed_time, run.scheduled_time) if run in status.failures else None,
             )
         )
     run_now = None
     if not status.reason:  # The schedule is neither blocked nor waiting for the start of a run.
         (newest_s,) = backfills.select_run_times(schedule, backfills.Request(id=""), now_ms // 1000)
-        run_now = build_run_form(None, format_time_in_schedule_zone(schedule, newest_s))
+        run_now = build_manual_run_form(None, format_time_in_schedule_zone(schedule, newest_s))
     scale_ms = _round_up_chart_scale(max((row.duration_ms or 0 for row in rows), default=0))
     successes = [run for run in status.runs if run.state == DriverState.FINISHED]
     durations = [run.duration_ms for run in successes if run.duration_ms is not None]

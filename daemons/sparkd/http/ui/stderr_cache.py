@@ -44,7 +44,7 @@ class _Entry:
     requested_s: float
 
 
-def _has_driver_failed(driver: Driver) -> bool:
+def _is_failed_or_crash_looping(driver: Driver) -> bool:
     return bool(driver.worker_id or driver.past) and (
         driver.state in (DriverState.FAILED, DriverState.ERROR) or is_in_crash_loop(driver, unix_time_ms())
     )
@@ -64,7 +64,7 @@ class StderrCache:
 
     def get_cached_stderr(self, driver: Driver) -> StderrView | None:
         """Return the cached log, or None if the driver has not failed."""
-        if not _has_driver_failed(driver):
+        if not _is_failed_or_crash_looping(driver):
             return None
         entry = self._entries.get(_cache_key(driver))
         return entry.view if entry is not None else StderrView(pending=True)
@@ -73,15 +73,15 @@ class StderrCache:
         """Start to fetch a failed driver's log unless it was requested recently, and wait up to WAIT_S for the result."""
         key, now_s = _cache_key(driver), self._now_s()
         previous = self._entries.get(key)
-        if not _has_driver_failed(driver) or (previous is not None and now_s - previous.requested_s < REFRESH_S):
+        if not _is_failed_or_crash_looping(driver) or (previous is not None and now_s - previous.requested_s < REFRESH_S):
             return
         self._entries.pop(key, None)
         entry = self._entries[key] = _Entry(previous.view if previous is not None else StderrView(pending=True), now_s)
         if len(self._entries) > DRIVERS_KEPT:
             del self._entries[next(iter(self._entries))]
-        await asyncio.wait([self._tasks.spawn(self._fetch_into_entry(entry, driver))], timeout=WAIT_S)
+        await asyncio.wait([self._tasks.spawn(self._fetch_and_cache_stderr(entry, driver))], timeout=WAIT_S)
 
-    async def _fetch_into_entry(self, entry: _Entry, driver: Driver) -> None:
+    async def _fetch_and_cache_stderr(self, entry: _Entry, driver: Driver) -> None:
         tail = await self._fetch(driver)
         text, exception = (ui_format.decode_log_for_display(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
         # The frames name the job's own files by their long paths on the worker.

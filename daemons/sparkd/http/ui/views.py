@@ -214,7 +214,7 @@ class ApplicationRow:
         return Usage(current_mb, self.usage.peak_memory_mb if self.usage else 0)
 
     @property
-    def largest_executor_mb(self) -> int:
+    def largest_executor_memory_mb(self) -> int:
         """The largest allocation of an executor, or 0 if it is unknown."""
         return max((each.memory_mb for each in self.executors), default=0)
 
@@ -535,7 +535,7 @@ def search_cluster_view_steps(view: ClusterView, text: str) -> Steps[ClusterView
             description = describe(item)
             if search.contains_all_words(wanted, description):
                 found.append(item)
-            if budget.spend_and_check_exhausted(8 + len(description) // (100 if description.isascii() else 10)):
+            if budget.add_cost_and_should_yield(8 + len(description) // (100 if description.isascii() else 10)):
                 yield
         return tuple(found)
 
@@ -584,7 +584,7 @@ class ProcessRow:
     usage: Usage | None = None
 
 
-def process_row(report: ProcessReport, described: Mapping[str, str]) -> ProcessRow:
+def driver_or_executor_row(report: ProcessReport, described: Mapping[str, str]) -> ProcessRow:
     """Return the row of a driver or executor for the worker's page. Only "name" and "command" are read from `described`."""
     # A worker records a timeout as a kill with this reason, whereas the job's result is FAILED.
     timed_out = report.ref.kind == "driver" and report.state == "KILLED" and report.message.startswith(DriverEvent.TIMED_OUT.value)

@@ -18,7 +18,7 @@ from ...core.measurements import total_usage
 from ...core.resources import free_resource_addresses
 from ...processes.logs import LENGTH_LIMIT
 from ..interfaces import LogSlice, WorkerInterface
-from ..live import add_live_updates_route, worker_event
+from ..live import add_live_updates_route, build_worker_status_event
 from . import formatting as ui_format
 from . import views as ui_views
 from .log_pages import Log, LogName, LogPart, NoLog, add_log_routes, log_slice_response, parse_byte_range, parse_log_name
@@ -32,7 +32,7 @@ def add_worker_routes(app: web.Application, daemon: WorkerInterface) -> None:
     add_log_routes(app, "/logPage", ui.open_log, ui.render_worker_template)
     app.router.add_get("/log", ui.handle_log_range)
     app.router.add_get("/log/", ui.handle_log_range)
-    add_live_updates_route(app, partial(worker_event, daemon), daemon.wait_for_change)
+    add_live_updates_route(app, partial(build_worker_status_event, daemon), daemon.wait_for_change)
 
 
 class WorkerPages:
@@ -67,10 +67,12 @@ class WorkerPages:
     async def render_status_page(self, request: web.Request) -> web.Response:
         """Return the status page."""
         rows = [
-            ui_views.process_row(report, self.daemon.job_name_and_command(report.ref.owner)) for report in self.daemon.running_processes()
+            ui_views.driver_or_executor_row(report, self.daemon.job_name_and_command(report.ref.owner))
+            for report in self.daemon.running_processes()
         ]
         ended = [
-            ui_views.process_row(report, self.daemon.job_name_and_command(report.ref.owner)) for report in self.daemon.finished_processes()
+            ui_views.driver_or_executor_row(report, self.daemon.job_name_and_command(report.ref.owner))
+            for report in self.daemon.finished_processes()
         ]
         ended.sort(key=lambda row: -row.ended_ms)
         used_cores, used_mb = self.daemon.used_cores_and_memory()

@@ -87,7 +87,7 @@ def find_uid_with_access(directory: Path, access: int) -> int | None:
     return next((uid for tag, given, uid in entries if (tag, given) == (_USER, access)), None)
 
 
-def writable_directory(launcher: str, logs: Path) -> tuple[Path, Unit | None]:
+def writable_dir_and_launcher_unit(launcher: str, logs: Path) -> tuple[Path, Unit | None]:
     """Return the directory that a process can write, and its account's unit or None for the worker's account. Raises KeyError."""
     if (uid := find_uid_with_access(logs / WORK, WRITE)) is None:
         return logs, None
@@ -95,7 +95,7 @@ def writable_directory(launcher: str, logs: Path) -> tuple[Path, Unit | None]:
 
 
 @contextlib.contextmanager
-def limit_removal_time() -> Iterator[None]:
+def per_account_removal_timeout() -> Iterator[None]:
     """Limit all removals of each account to REMOVAL_S seconds in total, so that no account can keep a clean-up from reaching the others."""
     token = _spent_s.set({})
     try:
@@ -127,7 +127,7 @@ async def delete_as_account(launcher: str, account: str, paths: Sequence[str], c
     for path in paths:
         argv, environment = ("/bin/sh", "-c", repair, path, *conditions), {"PATH": "/usr/bin:/bin"}
         try:
-            await launcher_client.run_in_dedicated_thread(trees.reject_mounts, Path(path))
+            await launcher_client.run_in_dedicated_thread(trees.require_no_mount_points, Path(path))
             with _use_removal_time_budget(account) as left_s:
                 code, output = await asyncio.wait_for(
                     launcher_client.run_command(Unit(launcher, account), argv, environment, Path("/")), left_s
@@ -152,13 +152,13 @@ def delete_matching_files(launcher: str, directory: Path, pattern: str) -> None:
     """Delete the files with matching names below a subdirectory of a scratch directory, as their owner. Raises OSError, KeyError."""
     uid = find_uid_with_access(directory.parent, WRITE)
     if uid is not None:
-        trees.reject_mounts(directory)
+        trees.require_no_mount_points(directory)
         run_removal_command(
             Unit(launcher, pwd.getpwuid(uid).pw_name), ("/usr/bin/find", str(directory), "-type", "f", "-name", pattern, "-delete")
         )
 
 
-def delete_as_owner(launcher: str, directory: Path, entry: str, *conditions: str) -> bool:
+def delete_as_directory_account(launcher: str, directory: Path, entry: str, *conditions: str) -> bool:
     """Run `delete_as_account` on an entry of a job's directory.
 
     Return False if no account can do so. This blocks, so call it in a thread.
@@ -170,7 +170,7 @@ def delete_as_owner(launcher: str, directory: Path, entry: str, *conditions: str
     return False
 
 
-def remove_job_dir(launcher: str, directory: Path) -> bool:
+def remove_dir_if_account_owned(launcher: str, directory: Path) -> bool:
     """Remove a job's directory, whose contents the job's account deletes. Raises OSError. This blocks, so call it in a thread.
 
     Return whether the directory belonged to an account. The worker must not use shutil.rmtree on an account's files, because that
@@ -178,8 +178,8 @@ def remove_job_dir(launcher: str, directory: Path) -> bool:
     """
     if not launcher or (uid := find_uid_with_access(directory, WRITE)) is None:
         return False
-    trees.reject_mounts(directory)
-    if not delete_as_owner(launcher, directory, "", "-mindepth", "1"):
+    trees.require_no_mount_points(directory)
+    if not delete_as_directory_account(launcher, directory, "", "-mindepth", "1"):
         # The user was removed, or a job made the command fail. The worker can still delete the files that inherited the default ACL.
         argv = ("/usr/bin/find", directory.absolute(), "-mindepth", "1", "-delete")
         with contextlib.suppress(subprocess.TimeoutExpired, TimeoutError), _use_removal_time_budget(uid) as left_s:

@@ -35,7 +35,7 @@ def record_block_directories(layout: Layout, ref: ProcessRef, directories: Seque
         log.warning("event=not_noted executor=%s why=%s", ref, error.strerror)
 
 
-@job_dirs.limit_removal_time()
+@job_dirs.per_account_removal_timeout()
 def free_disk_space(layout: Layout, roots: Sequence[str], now_s: float, launcher: str) -> None:
     """Delete shuffle files, oldest executor first, until the disks of the scratch `roots` have enough space. `now_s` is Unix time."""
     if not any(_is_low_on_space(Path(root), recent=False) for root in roots or [str(layout.root)]):

@@ -35,7 +35,7 @@ class Measurement(NamedTuple):
     logs: Space
 
 
-@job_dirs.limit_removal_time()
+@job_dirs.per_account_removal_timeout()
 def remove_expired_directories(layout: Layout, keep: Collection[ProcessRef], ttl_s: float, now_s: float, launcher: str = "") -> int:
     """Remove the directories of processes that terminated more than `ttl_s` before `now_s` (Unix time), and return their number.
 
@@ -49,7 +49,7 @@ def remove_expired_directories(layout: Layout, keep: Collection[ProcessRef], ttl
     )
 
 
-@job_dirs.limit_removal_time()
+@job_dirs.per_account_removal_timeout()
 def free_disk_space(
     layout: Layout, active: Collection[ProcessRef], launcher: str = "", measured: dict[Path, Measurement] | None = None
 ) -> int:
@@ -71,7 +71,7 @@ def free_disk_space(
         if (owner := decode_directory_name(one.parent.name)) not in running and not scratch.is_needed_by_application(layout, owner)
     ]
     measured = {} if measured is None else measured
-    _update_measurements(layout, finished, launcher, measured)
+    _refresh_directory_sizes(layout, finished, launcher, measured)
     sizes = {attempt: measured[attempt].total for attempt in finished}
     need = next(filter(_sum_space(sizes.values()).is_at_least, needs), Space(0, 0))
     logs = {attempt: measured[attempt].logs for attempt in finished}
@@ -121,7 +121,7 @@ def _space_shortfalls(directory: Path) -> list[Space]:
     ]
 
 
-def _update_measurements(layout: Layout, finished: Collection[Path], launcher: str, measured: dict[Path, Measurement]) -> None:
+def _refresh_directory_sizes(layout: Layout, finished: Collection[Path], launcher: str, measured: dict[Path, Measurement]) -> None:
     """Measure the new and the changed directories of the `finished` processes, and drop all other processes from `measured`."""
     for attempt in measured.keys() - finished:
         del measured[attempt]
@@ -148,7 +148,7 @@ def _measure_reclaimable_space(directory: Path, launcher: str) -> Space:
     """Return the space that removing a directory frees. A file with several hard links does not count."""
     work = directory / job_dirs.WORK
     if launcher and any(stat.S_ISDIR(found.st_mode) and ~found.st_mode & 0o050 for _, found in trees.walk_tree(work)):
-        job_dirs.delete_as_owner(
+        job_dirs.delete_as_directory_account(
             launcher, work, "", "-false"
         )  # This deletes nothing, but lets the worker read the job's private directories.
     return _space_used_by_entries(found for _, found in trees.walk_tree(directory))
@@ -190,12 +190,12 @@ def _list_attempts_by_age(layout: Layout) -> list[tuple[float, Path]]:
 
 def _remove_working_files(directory: Path, launcher: str) -> None:
     """Delete everything except the logs. Raises OSError, RecursionError."""
-    trees.reject_mounts(directory)
+    trees.require_no_mount_points(directory)
     before, marker = directory.stat(), directory / working_files.DELETED
     with contextlib.suppress(OSError):  # The marker comes first, so that no client fetches a part of the files.
         marker.touch(exist_ok=False)
     # A job of another account could replace a directory with a link, which chmod would follow.
-    for path, found in () if job_dirs.remove_job_dir(launcher, directory / job_dirs.WORK) else trees.walk_tree(directory):
+    for path, found in () if job_dirs.remove_dir_if_account_owned(launcher, directory / job_dirs.WORK) else trees.walk_tree(directory):
         if stat.S_ISDIR(found.st_mode) and ~found.st_mode & stat.S_IRWXU:  # Jobs can leave read-only directories.
             path.chmod(stat.S_IRWXU)
     for path in filterfalse(working_files.is_kept_after_cleanup, directory.iterdir()):

@@ -141,7 +141,7 @@ def empty_driver_directories(layout: Layout, driver_id: str, launcher: str) -> N
                 for path in directory.iterdir():
                     trees.remove_tree(path)
             elif any(directory.iterdir()):
-                job_dirs.delete_as_owner(launcher, directory, "", "-mindepth", "1")
+                job_dirs.delete_as_directory_account(launcher, directory, "", "-mindepth", "1")
         except (OSError, RecursionError) as error:
             log.warning("event=not_cleaned directory=%s why=%s", directory, error)
 
@@ -151,7 +151,7 @@ def remove_app_directories(layout: Layout, app_id: str, launcher: str = "") -> N
     _remove_recorded_directories(layout, layout.runs_dir / encode_directory_name(app_id), launcher)
 
 
-@job_dirs.limit_removal_time()
+@job_dirs.per_account_removal_timeout()
 def remove_unused_directories(layout: Layout, running: Container[str], launcher: str = "") -> None:
     """Remove the scratch directories of finished or unknown applications, except for the application ids in `running`."""
     for record in sorted(layout.runs_dir.glob(f"*/{RECORD}")):
@@ -185,7 +185,7 @@ def _remove_recorded_directories(layout: Layout, control: Path, launcher: str) -
                 path.rename(gone)
             if not gone.is_dir() or (launcher and gone.lstat().st_uid != os.geteuid()):  # In /tmp, a job can create this name.
                 continue
-            if not job_dirs.remove_job_dir(launcher, gone):
+            if not job_dirs.remove_dir_if_account_owned(launcher, gone):
                 trees.remove_tree(gone)
             log.info("event=local_dir_removed directory=%s", path)
         except (OSError, RecursionError) as error:

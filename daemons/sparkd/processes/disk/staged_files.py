@@ -52,7 +52,7 @@ def remove(kind: str, directory: str, *paths: str) -> None:
     `kind` is "driver", "executor" or "unstarted". `paths` are a driver's outputs, or the scratch directories of an executor's application.
     """
     real = Path(os.path.realpath(directory))
-    trees.reject_mounts(real)
+    trees.require_no_mount_points(real)
     if kind == "driver":
         _remove_driver_leftovers(real, paths)
     elif kind == "executor":
@@ -78,7 +78,7 @@ def _remove_driver_leftovers(directory: Path, outputs: Collection[str]) -> None:
 
 def _remove_unchanged_staged_files(directory: Path, outputs: Collection[str]) -> None:
     """Delete a driver's unchanged files, and remove them from its record."""
-    root, staged = job_files.read_staged_record(directory)
+    root, staged = job_files.read_staged_file_manifest(directory)
     if not trees.is_directory(root):
         return
     staged_ns = (directory / job_files.STAGED).stat().st_mtime_ns
@@ -87,13 +87,13 @@ def _remove_unchanged_staged_files(directory: Path, outputs: Collection[str]) ->
     # A restart downloads the program again, which is not a change by the program.
     changed = [name for name in changed if root / name not in unchanged]
     results = {root / name for name in (*new, *changed, *outputs)}
-    unneeded = _exclude_result_files(unchanged, results | _small_result_directories(root, (*new, *changed), unchanged))
+    unneeded = _exclude_result_files(unchanged, results | _result_dirs_to_keep_intact(root, (*new, *changed), unchanged))
     if not unneeded:
         return
     with contextlib.suppress(OSError):  # A full disk must not prevent the deletion.
         (directory / STRIPPED).touch(exist_ok=False)
     kept = {name: state for name, state in staged.items() if state and root / name not in unneeded}
-    for link in _mark_incomplete_and_delete(unneeded, directory, root):
+    for link in _delete_and_mark_dirs_incomplete(unneeded, directory, root):
         kept[str(link.relative_to(root))] = job_files.size_and_mtime(link.lstat())
     replacement = directory / f"{job_files.STAGED}.tmp"
     replacement.unlink(missing_ok=True)
@@ -105,7 +105,7 @@ def _remove_unchanged_staged_files(directory: Path, outputs: Collection[str]) ->
     result_sync.sync_path(str(directory))
 
 
-def _small_result_directories(root: Path, results: Collection[str], unchanged: Collection[Path]) -> set[Path]:
+def _result_dirs_to_keep_intact(root: Path, results: Collection[str], unchanged: Collection[Path]) -> set[Path]:
     """Return the top-level directories that contain results, and whose unchanged files use at most SMALL_BYTES."""
     small = set()
     for top in {root / name.partition("/")[0] for name in results}:
@@ -114,7 +114,7 @@ def _small_result_directories(root: Path, results: Collection[str], unchanged: C
     return small
 
 
-def _mark_incomplete_and_delete(files: Collection[Path], directory: Path, root: Path) -> list[Path]:
+def _delete_and_mark_dirs_incomplete(files: Collection[Path], directory: Path, root: Path) -> list[Path]:
     """Delete a driver's files, and return the INCOMPLETE links of the directories that remain.
 
     The links are created first. Otherwise, after an interruption, a fetch could replace the user's files with an incomplete directory.

@@ -13,14 +13,14 @@ from ...core.values import ProcessRef
 from .. import control_dir
 from ..files import Layout, decode_directory_name
 from ..launching import staging
-from ..runs import Run, run_directories
+from ..runs import Run, list_run_directories
 from . import job_dirs, scratch, staged_files, temporary, trees, working_files
 
 log = logging.getLogger(__name__)
 
 #: This file in a process's control directory shows that its leftovers are deleted.
 DONE = "reclaimed"
-#: The files of a control directory that `clean_up_pre_reset_processes` needs. They contain no secrets.
+#: The files of a control directory that `clean_up_after_worker_reset` needs. They contain no secrets.
 _RECORDS = frozenset((DONE, temporary.RECORD, scratch.RECORD, scratch.SECRET))
 
 
@@ -50,7 +50,7 @@ def delete_unstarted_driver_files(layout: Layout, ref: ProcessRef, launcher: str
         clean_up_terminated_process(layout, ref, launcher)
 
 
-@job_dirs.limit_removal_time()
+@job_dirs.per_account_removal_timeout()
 def clean_up_terminated_processes(layout: Layout, has_terminated: Callable[[ProcessRef], bool], launcher: str) -> None:
     """Call `clean_up_terminated_process` for each terminated process that still needs it."""
     for attempt in sorted(layout.runs_dir.glob("*/[de][0-9]*")):
@@ -59,17 +59,17 @@ def clean_up_terminated_processes(layout: Layout, has_terminated: Callable[[Proc
 
 
 def prune_control_files_for_reset(layout: Layout) -> None:
-    """Delete the processes' control files for a reset, except those that `clean_up_pre_reset_processes` needs."""
+    """Delete the processes' control files for a reset, except those that `clean_up_after_worker_reset` needs."""
     for path in [*layout.runs_dir.glob("*/*/*"), *filter(Path.is_file, layout.runs_dir.glob("*/*"))]:
         if path.name not in _RECORDS:
             with contextlib.suppress(OSError):
                 trees.remove_tree(path)
 
 
-@job_dirs.limit_removal_time()
-def clean_up_pre_reset_processes(layout: Layout, launcher: str) -> None:
+@job_dirs.per_account_removal_timeout()
+def clean_up_after_worker_reset(layout: Layout, launcher: str) -> None:
     """Delete the leftovers and scratch files of the processes that ran before a reset. Their logs and outputs stay."""
-    for forgotten in control_dir.archived_layouts(layout):
+    for forgotten in control_dir.list_archived_control_dirs(layout):
         temporary.remove_unused_tmp_dirs(forgotten, (), launcher)
         for control in sorted(forgotten.runs_dir.glob("*")):
             if (layout.runs_dir / control.name).exists():  # A restored cluster can use the same id again.
@@ -80,7 +80,7 @@ def clean_up_pre_reset_processes(layout: Layout, launcher: str) -> None:
 
 def _remove_leftovers(layout: Layout, ref: ProcessRef, launcher: str) -> None:
     logs = layout.process_work_dir(ref.owner, ref.number)
-    directory, unit = job_dirs.writable_directory(launcher, logs)
+    directory, unit = job_dirs.writable_dir_and_launcher_unit(launcher, logs)
     kind: str = ref.kind
     if ref.kind == "driver":
         if unit is not None:
@@ -106,7 +106,7 @@ def _was_never_started(attempt: Path, logs: Path) -> bool:
     if not (attempt / "about.json").exists():  # The control files may have been deleted.
         return False
     log_files = list(filter(working_files.is_kept_after_cleanup, logs.iterdir()))
-    runs = run_directories(attempt)
+    runs = list_run_directories(attempt)
     if not runs:
         return not log_files
     # The shim creates empty logs before it starts the command.

@@ -88,14 +88,14 @@ def remove_tmp_dir(attempt: Path, launcher: str) -> None:
     try:
         if path and not any(path.iterdir()):  # An empty directory needs no unit of the launcher.
             path.rmdir()
-        elif path and not job_dirs.remove_job_dir(launcher, path):
+        elif path and not job_dirs.remove_dir_if_account_owned(launcher, path):
             trees.remove_tree(path)
         (attempt / RECORD).unlink(missing_ok=True)
     except (OSError, RecursionError) as error:
         log.warning("event=not_cleaned directory=%s why=%s", path, getattr(error, "strerror", error))
 
 
-@job_dirs.limit_removal_time()
+@job_dirs.per_account_removal_timeout()
 def remove_unused_tmp_dirs(layout: Layout, active: Collection[ProcessRef], launcher: str) -> None:
     """Remove the directories of terminated processes. `active` must be the live collection, which can grow meanwhile."""
     attempts = {record.parent for record in layout.runs_dir.glob(f"*/[de]*/{RECORD}")}

@@ -29,7 +29,7 @@ def is_directory(path: Path) -> bool:
     return not path.is_symlink() and path.is_dir()
 
 
-def reject_mounts(directory: Path) -> None:
+def require_no_mount_points(directory: Path) -> None:
     """Raise OSError if anything is mounted at or below a directory. Device numbers would not reveal a bind mount."""
     prefix = os.fsencode(os.path.realpath(directory)) + b"/"
     for line in MOUNTS.read_bytes().splitlines():
@@ -43,7 +43,7 @@ def remove_tree(path: Path) -> None:
     if not is_directory(path):
         path.unlink(missing_ok=True)
         return
-    reject_mounts(path)
+    require_no_mount_points(path)
     for each, found in walk_tree(path):
         if stat.S_ISDIR(found.st_mode) and ~found.st_mode & stat.S_IRWXU:  # Jobs can leave read-only directories.
             each.chmod(stat.S_IRWXU)

@@ -78,7 +78,7 @@ class _Response:
 async def prepare_driver(request: Request) -> tuple[launch.Launch, Path | None]:
     """Return a driver's command and the path of its jar or program. Raises LaunchError, FetchError, OSError."""
     directory = Path(request.directory)
-    configured = await _apply_host_configuration(request)
+    configured = await _add_host_spark_settings(request)
     description = configured.description
     command = configured.command
     path = None
@@ -98,7 +98,7 @@ async def prepare_driver(request: Request) -> tuple[launch.Launch, Path | None]:
     return plan, path
 
 
-async def _apply_host_configuration(request: Request) -> _ConfiguredDriver:
+async def _add_host_spark_settings(request: Request) -> _ConfiguredDriver:
     """Add this host's settings for security, event logs, connectors and redaction to a driver that uses Spark."""
     description = request.description
     command = request.command
@@ -109,13 +109,13 @@ async def _apply_host_configuration(request: Request) -> _ConfiguredDriver:
         log.warning("event=driver_security_removed driver=%s why=%s", request.ref.owner, json.dumps(why))
     if place.spark_home and description.kind != "command":
         defaults = await asyncio.to_thread(host_defaults.read_defaults, place)
-        description, command = security.apply_host_security(description, command, auth, defaults)
+        description, command = security.override_with_host_security(description, command, auth, defaults)
         description, command = await run_in_fetch_thread(_add_event_log_properties, request.ref.owner, description, command, defaults)
         description, command = await run_in_fetch_thread(_add_connector_properties, place.spark_home, description, command, defaults)
         hadoop = _build_hadoop_client(description, command, place, defaults)
     elif description.kind == "python":  # The program can use a PySpark that was installed with pip.
         defaults = await asyncio.to_thread(host_defaults.read_defaults, place) if auth is not None else {}
-        description, command = security.apply_host_security(description, command, auth, defaults)
+        description, command = security.override_with_host_security(description, command, auth, defaults)
         hadoop = None
     else:
         return _ConfiguredDriver(description, command, defaults={}, hadoop=None)
@@ -170,7 +170,7 @@ async def prepare_as_owner(request: Request, unit: Unit) -> launch.Launch:
     return dataclasses.replace(plan, authenticated=request.auth is not None)
 
 
-async def _handle_prepare_request(request: Request) -> _Response:
+async def _stage_uploads_and_prepare_driver(request: Request) -> _Response:
     directory = Path(request.directory)
 
     async def copy_upload(upload: Upload, target: Path) -> None:
@@ -193,7 +193,7 @@ async def _handle_prepare_request(request: Request) -> _Response:
 
 def main(path: str) -> None:
     """Prepare the driver that the request file describes, and print the response."""
-    response = asyncio.run(_handle_prepare_request(codec.decode(Request, json.loads(Path(path).read_bytes()))))
+    response = asyncio.run(_stage_uploads_and_prepare_driver(codec.decode(Request, json.loads(Path(path).read_bytes()))))
     sys.stdout.write(json.dumps(codec.encode(response)) + "\n")
 
 

@@ -41,7 +41,7 @@ def read_defaults(place: LaunchContext, path: str = "") -> dict[str, str]:
         raise HostLaunchError(str(error)) from error
 
 
-def add_to_driver(description: DriverDescription, place: LaunchContext) -> DriverDescription:
+def add_host_defaults_to_driver(description: DriverDescription, place: LaunchContext) -> DriverDescription:
     """Return a driver with the defaults that the leader could not add. Raises HostLaunchError."""
     defaults = read_defaults(place)
     directory = conf_dir(base_environment(place, {}))

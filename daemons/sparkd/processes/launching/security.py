@@ -43,12 +43,12 @@ def requests_authentication(description: DriverDescription) -> bool:
     )
 
 
-def apply_owner_secret(auth: SparkAuth | None, run_as: RunAs | None) -> SparkAuth | None:
+def auth_with_owner_secret(auth: SparkAuth | None, run_as: RunAs | None) -> SparkAuth | None:
     """Return the host's authentication settings with the secret of a process's owner, if it has an owner."""
     return replace(auth, secret=run_as.secret) if auth is not None and run_as is not None else auth
 
 
-def apply_host_security(
+def override_with_host_security(
     description: DriverDescription, command: Command | None, auth: SparkAuth | None, defaults: Mapping[str, str]
 ) -> tuple[DriverDescription, Command | None]:
     """Return a driver's description and command with this host's authentication, web UI TLS settings and port ranges.

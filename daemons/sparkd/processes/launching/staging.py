@@ -178,7 +178,7 @@ async def stage_files_and_archives(description: DriverDescription, directory: Pa
 
 def remove_downloads(directory: Path, launcher: str = "") -> None:
     """Delete the packages and archives of a driver that has ended. They can be much larger than its logs. Raises OSError."""
-    if not job_dirs.delete_as_owner(launcher, directory / job_dirs.WORK, DOWNLOADS):
+    if not job_dirs.delete_as_directory_account(launcher, directory / job_dirs.WORK, DOWNLOADS):
         trees.remove_tree(directory / DOWNLOADS)
 
 
@@ -216,7 +216,7 @@ async def _download_with_retries(upload: Upload, target: Path, settings: WorkerS
     for attempt in itertools.count():
         master, began_s = leader(), time.monotonic()
         # A leader that missed an unfinished rotation accepts only the old secret.
-        secrets = settings.cluster_secrets.accepted_secrets_sent_first()
+        secrets = settings.cluster_secrets.accepted_secrets_current_first()
         secret = secrets[attempt % len(secrets)]
         try:
             if master is not None and master.rest:

@@ -98,13 +98,13 @@ class Plan:
         self.superplan = superplan
         self.depth: int = 1 if superplan is None else superplan.depth + 1
         self.external = bool(desc.flags & SC_EXTERNALIZABLE)
-        self.refused = self._rejection_reason()  #: Why objects of this class are invalid, or "" if they are valid.
+        self.refused = self._invalid_class_reason()  #: Why objects of this class are invalid, or "" if they are valid.
         self.cost = 0  #: The amount that one object deducts from the stream's parsing budget (Limits.elements). Set by parts().
         self._part: Part | None = None
         self._silent: Part | None = None
         self._parts: list[Part] | None = None
 
-    def _rejection_reason(self) -> str:
+    def _invalid_class_reason(self) -> str:
         flags = self.desc.flags
         if flags & SC_ENUM:
             return "enum class used for an ordinary object"

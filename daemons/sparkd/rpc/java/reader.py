@@ -74,7 +74,7 @@ class _Reader:
         """Read the stream's only object."""
         root: list[Node] = []
         try:
-            self._skip_resets()
+            self._skip_stream_reset_tags()
             stack = [self._read_values(root, 1)]
             while stack:
                 nested = next(stack[-1], None)
@@ -91,12 +91,12 @@ class _Reader:
             raise StreamError(f"at byte {self._at}: {len(self._data) - self._at} unexpected bytes after the object")
         return root[0]
 
-    def _skip_resets(self) -> None:
+    def _skip_stream_reset_tags(self) -> None:
         """Skip the resets before the first object, which have no effect."""
         if self._data[self._at] == TC_RESET:
             self._at = len(self._data) - len(self._data[self._at :].lstrip(bytes([TC_RESET])))
 
-    def _charge_parse_budget(self, cost: int, at: int) -> None:
+    def _count_against_parse_limit(self, cost: int, at: int) -> None:
         """Count parsing work against Limits.elements. `at` is the offset for the error message."""
         self._descriptors.budget -= cost
         if self._descriptors.budget < 0:
@@ -119,7 +119,7 @@ class _Reader:
         while (tag := self._data[self._at]) != TC_ENDBLOCKDATA:
             if tag in _LEAF_READERS:
                 target.append(_LEAF_READERS[tag](self))
-                self._charge_parse_budget(1, self._at)
+                self._count_against_parse_limit(1, self._at)
             elif tag in _BLOCKS:
                 block, self._at = self._read_blocks(self._at)
                 if block:
@@ -143,7 +143,7 @@ class _Reader:
         value, unread_elements = self._create_value(tag, plan, descriptor_at)
         target.append(value)
         if is_annotation:
-            self._charge_parse_budget(1, self._at)
+            self._count_against_parse_limit(1, self._at)
         if type(value) is JavaObject:
             yield self._read_object_data(value, plan)
         elif unread_elements and type(value) is JavaArray:
@@ -178,7 +178,7 @@ class _Reader:
             if plan.refused:
                 raise StreamError(f"at byte {descriptor_at}: {plan.refused}: {printable_name(plan.desc.name)}")
             plan.hierarchy_layouts()  # This computes `plan.cost`.
-            self._charge_parse_budget(plan.cost, self._at)
+            self._count_against_parse_limit(plan.cost, self._at)
             value = JavaObject(plan.desc, [])
             self._handles.append(value)
         elif tag == TC_ARRAY:
@@ -229,7 +229,7 @@ class _Reader:
         at += 4
         if not 0 <= count <= limits.array:
             raise StreamError(f"at byte {at - 4}: array length {count} is not between 0 and {limits.array}")
-        self._charge_parse_budget(count, at)
+        self._count_against_parse_limit(count, at)
         end = at + count * SIZES.get(code, 1)
         if end > len(data):
             raise StreamError(f"at byte {at}: array of {count} elements does not fit in the remaining {len(data) - at} bytes")
@@ -275,7 +275,7 @@ class _Reader:
                 return bytes(found), at
             if not begin <= end <= size:
                 raise StreamError(f"at byte {at}: data block ends at byte {end}, but the stream has {size} bytes")
-            self._charge_parse_budget(BLOCK_COST, at)
+            self._count_against_parse_limit(BLOCK_COST, at)
             found += data[begin:end]
             descriptors.at = at = end
 

@@ -50,21 +50,21 @@ __all__ = [
 _LIMITS = Limits(size=1024 * 1024, objects=50_000, elements=250_000, supers=6)
 
 
-def _define_message_converter(python: type[Any], **kinds_of: Kind) -> Shape:
+def _build_message_converter(python: type[Any], **kinds_of: Kind) -> Shape:
     return Shape(python, python.java, **kinds_of)
 
 
-_EXECUTOR_RESPONSE = _define_message_converter(
+_EXECUTOR_RESPONSE = _build_message_converter(
     messages.WorkerExecutorStateResponse, desc=kinds.EXECUTOR.field_converter(), resources=RESOURCES
 )
-_DRIVER_RESPONSE = _define_message_converter(messages.WorkerDriverStateResponse, driver_id=NAME, resources=RESOURCES)
+_DRIVER_RESPONSE = _build_message_converter(messages.WorkerDriverStateResponse, driver_id=NAME, resources=RESOURCES)
 _ID = option_converter(NAME)
 _REASON = option_converter(TEXT)
 
 _SHAPES = (
-    _define_message_converter(messages.CheckExistence, name=NAME),
+    _build_message_converter(messages.CheckExistence, name=NAME),
     # worker to master
-    _define_message_converter(
+    _build_message_converter(
         messages.RegisterWorker,
         id=NAME,
         host=NAME,
@@ -76,7 +76,7 @@ _SHAPES = (
         master_address=kinds.ADDRESS,
         resources=RESOURCES,
     ),
-    _define_message_converter(
+    _build_message_converter(
         messages.ExecutorStateChanged,
         app_id=NAME,
         exec_id=INT,
@@ -84,29 +84,29 @@ _SHAPES = (
         message=_REASON,
         exit_status=option_converter(kinds.BOXED_INT),
     ),
-    _define_message_converter(messages.DriverStateChanged, driver_id=NAME, state=DRIVER_STATE, exception=option_converter(ERROR)),
+    _build_message_converter(messages.DriverStateChanged, driver_id=NAME, state=DRIVER_STATE, exception=option_converter(ERROR)),
     _EXECUTOR_RESPONSE,
     _DRIVER_RESPONSE,
-    _define_message_converter(
+    _build_message_converter(
         messages.WorkerSchedulerStateResponse,
         id=NAME,
         exec_responses=sequence_converter(_EXECUTOR_RESPONSE.field_converter()),
         driver_responses=sequence_converter(_DRIVER_RESPONSE.field_converter()),
     ),
-    _define_message_converter(
+    _build_message_converter(
         messages.WorkerLatestState,
         id=NAME,
         executors=sequence_converter(kinds.EXECUTOR.field_converter()),
         driver_ids=sequence_converter(NAME),
     ),
-    _define_message_converter(messages.Heartbeat, worker_id=NAME, worker=REF),
-    _define_message_converter(messages.WorkerDecommissioning, id=NAME, worker_ref=REF),
+    _build_message_converter(messages.Heartbeat, worker_id=NAME, worker=REF),
+    _build_message_converter(messages.WorkerDecommissioning, id=NAME, worker_ref=REF),
     # master to worker
-    _define_message_converter(messages.RegisteredWorker, master=REF, master_web_ui_url=NAME, master_address=kinds.ADDRESS, duplicate=BOOL),
-    _define_message_converter(messages.RegisterWorkerFailed, message=TEXT),
-    _define_message_converter(messages.MasterInStandby),
-    _define_message_converter(messages.ReconnectWorker, master_url=NAME),
-    _define_message_converter(
+    _build_message_converter(messages.RegisteredWorker, master=REF, master_web_ui_url=NAME, master_address=kinds.ADDRESS, duplicate=BOOL),
+    _build_message_converter(messages.RegisterWorkerFailed, message=TEXT),
+    _build_message_converter(messages.MasterInStandby),
+    _build_message_converter(messages.ReconnectWorker, master_url=NAME),
+    _build_message_converter(
         messages.LaunchExecutor,
         master_url=NAME,
         app_id=NAME,
@@ -117,22 +117,22 @@ _SHAPES = (
         memory=INT,
         resources=RESOURCES,
     ),
-    _define_message_converter(messages.LaunchDriver, driver_id=NAME, driver_desc=kinds.DRIVER, resources=RESOURCES),
-    _define_message_converter(messages.KillExecutor, master_url=NAME, app_id=NAME, exec_id=INT),
-    _define_message_converter(messages.KillDriver, driver_id=NAME),
-    _define_message_converter(messages.ApplicationFinished, id=NAME),
-    _define_message_converter(messages.DecommissionWorker),
-    _define_message_converter(messages.MasterChanged, master=REF, master_web_ui_url=NAME),
+    _build_message_converter(messages.LaunchDriver, driver_id=NAME, driver_desc=kinds.DRIVER, resources=RESOURCES),
+    _build_message_converter(messages.KillExecutor, master_url=NAME, app_id=NAME, exec_id=INT),
+    _build_message_converter(messages.KillDriver, driver_id=NAME),
+    _build_message_converter(messages.ApplicationFinished, id=NAME),
+    _build_message_converter(messages.DecommissionWorker),
+    _build_message_converter(messages.MasterChanged, master=REF, master_web_ui_url=NAME),
     # application to master
-    _define_message_converter(messages.RegisterApplication, app_description=kinds.APPLICATION, driver=REF),
-    _define_message_converter(messages.UnregisterApplication, app_id=NAME),
-    _define_message_converter(messages.MasterChangeAcknowledged, app_id=NAME),
-    _define_message_converter(messages.RequestExecutors, app_id=NAME, resource_profile_to_total_execs=kinds.TOTALS),
-    _define_message_converter(messages.KillExecutors, app_id=NAME, executor_ids=sequence_converter(NAME)),
+    _build_message_converter(messages.RegisterApplication, app_description=kinds.APPLICATION, driver=REF),
+    _build_message_converter(messages.UnregisterApplication, app_id=NAME),
+    _build_message_converter(messages.MasterChangeAcknowledged, app_id=NAME),
+    _build_message_converter(messages.RequestExecutors, app_id=NAME, resource_profile_to_total_execs=kinds.TOTALS),
+    _build_message_converter(messages.KillExecutors, app_id=NAME, executor_ids=sequence_converter(NAME)),
     # master to application
-    _define_message_converter(messages.RegisteredApplication, app_id=NAME, master=REF),
-    _define_message_converter(messages.ExecutorAdded, id=INT, worker_id=NAME, host_port=NAME, cores=INT, memory=INT),
-    _define_message_converter(
+    _build_message_converter(messages.RegisteredApplication, app_id=NAME, master=REF),
+    _build_message_converter(messages.ExecutorAdded, id=INT, worker_id=NAME, host_port=NAME, cores=INT, memory=INT),
+    _build_message_converter(
         messages.ExecutorUpdated,
         id=INT,
         state=EXECUTOR_STATE,
@@ -140,17 +140,17 @@ _SHAPES = (
         exit_status=option_converter(kinds.BOXED_INT),
         worker_host=_ID,
     ),
-    _define_message_converter(messages.ApplicationRemoved, message=TEXT),
-    _define_message_converter(messages.WorkerRemoved, id=NAME, host=NAME, message=TEXT),
-    _define_message_converter(messages.IsExecutorAlive, executor_id=NAME),
-    _define_message_converter(messages.GetExecutorEndpointRef, executor_id=NAME),
+    _build_message_converter(messages.ApplicationRemoved, message=TEXT),
+    _build_message_converter(messages.WorkerRemoved, id=NAME, host=NAME, message=TEXT),
+    _build_message_converter(messages.IsExecutorAlive, executor_id=NAME),
+    _build_message_converter(messages.GetExecutorEndpointRef, executor_id=NAME),
     # spark-submit and master
-    _define_message_converter(messages.RequestSubmitDriver, driver_description=kinds.DRIVER),
-    _define_message_converter(messages.SubmitDriverResponse, master=REF, success=BOOL, driver_id=_ID, message=TEXT),
-    _define_message_converter(messages.RequestKillDriver, driver_id=NAME),
-    _define_message_converter(messages.KillDriverResponse, master=REF, driver_id=NAME, success=BOOL, message=TEXT),
-    _define_message_converter(messages.RequestDriverStatus, driver_id=NAME),
-    _define_message_converter(
+    _build_message_converter(messages.RequestSubmitDriver, driver_description=kinds.DRIVER),
+    _build_message_converter(messages.SubmitDriverResponse, master=REF, success=BOOL, driver_id=_ID, message=TEXT),
+    _build_message_converter(messages.RequestKillDriver, driver_id=NAME),
+    _build_message_converter(messages.KillDriverResponse, master=REF, driver_id=NAME, success=BOOL, message=TEXT),
+    _build_message_converter(messages.RequestDriverStatus, driver_id=NAME),
+    _build_message_converter(
         messages.DriverStatusResponse,
         found=BOOL,
         state=option_converter(DRIVER_STATE),
@@ -158,10 +158,10 @@ _SHAPES = (
         worker_host_port=_ID,
         exception=option_converter(ERROR),
     ),
-    _define_message_converter(messages.RequestKillAllDrivers),
-    _define_message_converter(messages.KillAllDriversResponse, master=REF, success=BOOL, message=TEXT),
-    _define_message_converter(messages.RequestClearCompletedDriversAndApps),
-    _define_message_converter(messages.RequestReadyz),
+    _build_message_converter(messages.RequestKillAllDrivers),
+    _build_message_converter(messages.KillAllDriversResponse, master=REF, success=BOOL, message=TEXT),
+    _build_message_converter(messages.RequestClearCompletedDriversAndApps),
+    _build_message_converter(messages.RequestReadyz),
 )
 _FAILURE = messages.Failure.java
 _BY_JAVA = {shape.java: shape for shape in _SHAPES}

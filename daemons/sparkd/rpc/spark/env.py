@@ -293,11 +293,11 @@ class SparkEnv:
         except AuthError as error:
             self.counts.unauthenticated += 1
             self._warn_unauthenticated(peer, error)
-            await _wait_for_rejected_peer(reader)
+            await _wait_for_rejected_peer_to_close(reader)
         except Unsupported as error:
             self.counts.unsupported += 1
             self._warn_once(peer, "unsupported", error.kind, error.advice)
-            await _wait_for_rejected_peer(reader)
+            await _wait_for_rejected_peer_to_close(reader)
         except FrameError as error:
             self.counts.malformed += 1
             why = str(error)
@@ -370,7 +370,7 @@ class SparkEnv:
                 largest.buffered = 0
                 largest.abort()
 
-    async def _yield_if_over_time_budget(self) -> None:
+    async def _yield_if_decoding_too_long(self) -> None:
         """Yield to the event loop if the current event loop iteration has already spent TURN_S seconds on decoding messages.
 
         This prevents a busy peer from delaying other peers, or the periodic state store write that keeps this master the active leader.
@@ -406,7 +406,7 @@ class SparkEnv:
             raise
         if request.sender is not None and peer.address is None:
             peer.address = request.sender
-        await self._yield_if_over_time_budget()
+        await self._yield_if_decoding_too_long()
         begun = perf_counter()
         message, why = self._decode_message(peer, request)
         self._record_decoding_time(perf_counter() - begun)
@@ -419,7 +419,7 @@ class SparkEnv:
                     frames.encode_response_frame(frame.request_id, peer.encode(message.name in self._handler.endpoint_names()))
                 )
         elif asked:
-            await self._start_request(peer, frame.request_id, request, message)
+            await self._spawn_request_handler(peer, frame.request_id, request, message)
         else:
             try:
                 await self._handler.handle_message(peer, request.endpoint, message, request.stream)
@@ -445,7 +445,7 @@ class SparkEnv:
             return None, f"Could not find {request.endpoint} for {type(value).__name__}."
         return cast(Message, value), ""
 
-    async def _start_request(self, peer: Peer, request_id: int, request: Request, message: Message) -> None:
+    async def _spawn_request_handler(self, peer: Peer, request_id: int, request: Request, message: Message) -> None:
         if len(peer.running) >= ASKS_LIMIT:
             await asyncio.wait(peer.running, return_when=asyncio.FIRST_COMPLETED)
         task = asyncio.create_task(self._answer_request(peer, request_id, request, message))
@@ -488,7 +488,7 @@ class SparkEnv:
         log.warning("event=%s peer=%s address=%s kind=%s why=%s", event, peer.name, peer.address, json.dumps(kind), json.dumps(why))
 
 
-async def _wait_for_rejected_peer(reader: asyncio.StreamReader) -> None:
+async def _wait_for_rejected_peer_to_close(reader: asyncio.StreamReader) -> None:
     """Wait until a rejected peer closes the connection or sends more data, for at most REJECTED_S.
 
     When the server closes first, Spark interrupts the thread that waits for the response (org.apache.spark.rpc.netty.Outbox.stop). A busy

@@ -150,7 +150,7 @@ class ClientHandshake(Handshake):
         self._answered = False
         self._engine = None if auth.cipher == "sasl" else auth_engine.Client(auth.secret, app_id)
         if self._engine is None:
-            self._send_sasl_token(b"")
+            self._queue_sasl_token(b"")
         else:
             self._queue_request(self._engine.challenge)
 
@@ -173,18 +173,18 @@ class ClientHandshake(Handshake):
             if self._engine is None or not self._auth.sasl_fallback:
                 raise self.rejection
             self._engine = None
-            self._send_sasl_token(b"")
+            self._queue_sasl_token(b"")
         elif self._engine is not None:
             self.cipher = self._engine.finish_key_exchange(frame.body).create_cipher(self._auth.cipher, self._auth.version)
             self.done = True
         elif not self._answered:
-            self._send_sasl_token(self._sasl.answer_challenge(frame.body))
+            self._queue_sasl_token(self._sasl.answer_challenge(frame.body))
             self._answered = True
         else:
             self._sasl.verify_server_confirmation(frame.body)
             self.done = True
 
-    def _send_sasl_token(self, token: bytes) -> None:
+    def _queue_sasl_token(self, token: bytes) -> None:
         self._queue_request(frames.encode_handshake_body(SASL, self._app_id.encode(), token))
 
     def _queue_request(self, body: bytes) -> None:

@@ -36,7 +36,7 @@ class Keyring:
         """Return the user whose secret sealed a challenge, or None. Raises FrameError, or AuthError if too many connections wait."""
         async with self._acquire_lock_fairly(self._first_batch, host, FIRST_PER_HOST):
             await asyncio.sleep(0)  # Without a pause while the lock is held, all new connections would run in the same iteration.
-            likely = self._candidate_users(host)
+            likely = self._users_by_likelihood(host)
             found, more = _find_user_by_challenge(likely[:BATCH], challenge), len(likely) > BATCH
             del likely  # Each waiting connection would otherwise hold a list of all users.
         if found is None and more:
@@ -49,7 +49,7 @@ class Keyring:
 
     async def _try_all_secrets(self, host: str, challenge: bytes) -> User | None:
         async with self._acquire_lock_fairly(self._full_scan, host, WAITING_PER_HOST):
-            users = self._candidate_users(host)  # The order may have changed, so the scan includes the first batch.
+            users = self._users_by_likelihood(host)  # The order may have changed, so the scan includes the first batch.
             for start in range(0, len(users), BATCH):
                 await asyncio.sleep(0)
                 if found := _find_user_by_challenge(users[start : start + BATCH], challenge):
@@ -69,7 +69,7 @@ class Keyring:
         finally:
             self._waiting -= Counter([key])
 
-    def _candidate_users(self, host: str) -> list[User]:
+    def _users_by_likelihood(self, host: str) -> list[User]:
         """Return the users who have a secret, the likeliest first."""
         users = self._users()
         names = dict.fromkeys(itertools.chain(self._recent.get(host, ()), self._active(), users))

@@ -75,14 +75,14 @@ def compute_class_info(cls: ClassFile, find: Find, platform: Platform) -> ClassI
         return ClassInfo(cls.name, 0, SC_SERIALIZABLE | SC_ENUM, above, ())
     is_record = cls.superclass == "java.lang.Record"
     declared = declared_suid(cls)
-    suid = declared if declared is not None else 0 if is_record else compute_suid(cls)
+    suid = declared if declared is not None else 0 if is_record else compute_default_suid(cls)
     if traits & SC_EXTERNALIZABLE:
         return ClassInfo(cls.name, suid, SC_EXTERNALIZABLE | SC_BLOCK_DATA, above, ())
     flags = SC_SERIALIZABLE | (SC_WRITE_METHOD if not is_record and _has_write_object_method(cls) else 0)
     return ClassInfo(cls.name, suid, flags, above, () if cls.modifiers & ACC_INTERFACE else _serializable_fields(cls))
 
 
-def compute_suid(cls: ClassFile) -> int:
+def compute_default_suid(cls: ClassFile) -> int:
     """Return the default serialVersionUID: the first 8 bytes (little-endian) of a SHA-1 over the name, interfaces and members."""
     methods = [member for member in cls.methods if not member.name.startswith("<")]
     modifiers = cls.modifiers & _CLASS_MASK

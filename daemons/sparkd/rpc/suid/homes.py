@@ -90,7 +90,7 @@ def load_class_table(home: Path, cache: Path | None = None) -> Table:
 def compute_class_table(release: Release, paths: list[Path], digests: dict[str, str]) -> Table:
     """Compute a class table from jars. Raises HomeError and the exceptions of zipfile."""
     with contextlib.ExitStack() as stack:
-        jars_classes = JarClasses([stack.enter_context(zipfile.ZipFile(_validate_jar(path))) for path in paths])
+        jars_classes = JarClasses([stack.enter_context(zipfile.ZipFile(_validate_jar_directory_size(path))) for path in paths])
         found: dict[str, ClassInfo] = {}
         waiting = [name for name in jars_classes.index if classes.is_protocol_class(name)]
         while waiting:
@@ -109,7 +109,7 @@ def compute_class_table(release: Release, paths: list[Path], digests: dict[str, 
         raise HomeError(f"{paths[0]}: the required class {lacking[0]} is missing")
     absent = frozenset(classes.SPARK + classes.SCALA) - set(found)
     table = Table(release.line, release.release, release.scala, digests, absent, found)
-    tables.check_superclasses(table)
+    tables.validate_class_hierarchy(table)
     return table
 
 
@@ -152,7 +152,7 @@ class JarClasses:
             raise HomeError(f"{where}: {error}") from error
 
 
-def _validate_jar(path: Path) -> Path:
+def _validate_jar_directory_size(path: Path) -> Path:
     """Return the path of a jar after checking the size of its ZIP directory. Raises HomeError.
 
     The size is limited because zipfile loads the whole directory into memory. ZIP64 archives are rejected, because Spark never needs them.

@@ -121,7 +121,7 @@ class SparkVersions:
         if not self._prepared:
             shipped = {line.release for line in self._shipped}
             self._load_installations(
-                [home for home in self._unread if any(found.release not in shipped for found in _find_spark_releases(home))]
+                [home for home in self._unread if any(found.release not in shipped for found in _find_releases_ignoring_errors(home))]
             )
             self._prepared = True
 
@@ -134,12 +134,12 @@ class SparkVersions:
         """Compute the class tables of these installations. Each is attempted only once, even if it fails."""
         with self._lock:
             for home in [home for home in homes if home in self._unread]:
-                if line := self._read_installed_version(home):
+                if line := self._load_version_unless_known(home):
                     self._computed.append(line)
                     self._rebuild_suid_index()
                 self._unread = [other for other in self._unread if other != home]
 
-    def _read_installed_version(self, home: Path) -> SparkVersion | None:
+    def _load_version_unless_known(self, home: Path) -> SparkVersion | None:
         """Read the Spark version of an installation.
 
         Return None if the installation is unreadable, or if a version with the same name and identical classes is already loaded.
@@ -176,7 +176,7 @@ def suids_by_class(classes: Mapping[str, ClassInfo]) -> dict[str, int]:
     return {name: info.suid for name, info in classes.items()}
 
 
-def _find_spark_releases(home: Path) -> tuple[installed.Release, ...]:
+def _find_releases_ignoring_errors(home: Path) -> tuple[installed.Release, ...]:
     try:
         return installed.find_spark_releases(home)
     except OSError:

@@ -96,11 +96,11 @@ def parse_table(text: str | bytes) -> Table:
     table = _build_table(raw)
     for name, row in raw["classes"].items():
         _validate_row(name, row)
-    check_superclasses(table)
+    validate_class_hierarchy(table)
     return table
 
 
-def check_superclasses(table: Table) -> None:
+def validate_class_hierarchy(table: Table) -> None:
     """Raise TableError if a superclass is missing, or if a class hierarchy is cyclic or too deep."""
     for name in table.classes:
         above: str | None = name

@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import re
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts, check_equal, join_first_names
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import (
+    Check,
+    Facts,
+    abbreviate_name_list,
+    check_equal,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import FINAL
 
 #: The states of a driver that is no longer running. RELAUNCHING is included because the Apache daemons relaunch a driver under a new ID,
@@ -41,7 +46,7 @@ def check_recovery_directory_entries(facts: Facts) -> Check:
     if not before or not after:
         return check_equal("directory_shown", text, None, 0, "", "the directory was empty or not listed before or after the fault")
     missing = _missing_sparkd_entries(before, after) if facts.is_sparkd else _missing_apache_entries(facts, before, after)
-    return check_equal("directory_shown", text, len(missing), 0, "", join_first_names(missing))
+    return check_equal("directory_shown", text, len(missing), 0, "", abbreviate_name_list(missing))
 
 
 def _missing_sparkd_entries(before: frozenset[str], after: frozenset[str]) -> list[str]:

@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresho
 
 #: All checks, by the names that the catalogue uses.
 CHECKS: Mapping[str, Callable[[Facts], Check]] = {
-    "watched": checks_leader.check_observer_had_no_gaps,
+    "watched": checks_leader.check_longest_polling_gap,
     "one_leader": checks_leader.check_at_most_one_leader,
     "nobody_leads": checks_leader.check_no_leader_during_outage,
     "failover": checks_leader.check_failover_time,
@@ -51,14 +51,14 @@ CHECKS: Mapping[str, Callable[[Facts], Check]] = {
     "shell_answers": checks_load.check_shell_commands_succeeded,
     "shell_sessions": checks_load.check_shell_sessions_survived,
     "shell_answer": checks_load.check_shell_response_time,
-    "newcomer": checks_load.check_new_application_time,
+    "newcomer": checks_load.check_new_app_registration_time,
     "newcomer_refused": checks_load.check_new_application_rejected,
     "submissions_failed": checks_submissions.check_submissions_acknowledged,
     "submissions_lost": checks_submissions.check_no_submissions_lost,
     "submissions_twice": checks_submissions.check_no_duplicate_runs,
     "submissions_unfinished": checks_submissions.check_submissions_finished,
     "states_wrong": checks_submissions.check_reported_driver_states,
-    "new_submission": checks_submissions.check_new_submission_time,
+    "new_submission": checks_submissions.check_submit_time_after_recovery,
     "outage_submissions": checks_submissions.check_submissions_during_outage,
     "supervised_attempts": checks_submissions.check_supervised_driver_restarts,
     "queued_kept": checks_submissions.check_queued_drivers_survived,
@@ -104,7 +104,7 @@ class Judged:
         }
 
 
-def measured_threshold_terms(plan: Mapping[str, Any], recorded: Recorded) -> dict[str, float]:
+def measured_threshold_inputs(plan: Mapping[str, Any], recorded: Recorded) -> dict[str, float]:
     """Return the terms of the thresholds that come from a drill's recording instead of the inventory."""
     failover = checks_leader.check_failover_time(Facts(plan, recorded, {"max_failover_s": None}))
     return {"fetch_timeout_s": recorded.load.fetch_timeout_s, "failover_s": float(failover.value or 0)}
@@ -124,7 +124,7 @@ def evaluate_drill(
     if unknown:
         raise BoundsError(f"the plan of {plan.get('drill')} names unknown checks: {', '.join(unknown)}")
     try:
-        checks = tuple(_apply_failure_allowance(CHECKS[name](facts), allowed) for name in names)
+        checks = tuple(_mark_failure_if_allowed(CHECKS[name](facts), allowed) for name in names)
     except KeyError as error:
         raise BoundsError(f"there is no threshold {error} for the drill {plan.get('drill')}; see definitions.py") from error
     return Judged(
@@ -139,7 +139,7 @@ def evaluate_drill(
     )
 
 
-def _apply_failure_allowance(check: Check, allowed: Mapping[str, str]) -> Check:
+def _mark_failure_if_allowed(check: Check, allowed: Mapping[str, str]) -> Check:
     """Return the check with `allowed` set if it failed and is listed in `allowed`, the known weaknesses of the Apache daemons.
 
     Such a failure does not fail the drill. A check that failed because no data was recorded is returned unchanged.

@@ -113,7 +113,7 @@ class Facts:
         return self.recorded.history
 
     @property
-    def load_application(self) -> Load:
+    def recorded_test_jobs(self) -> Load:
         """The jobs of the test application."""
         return self.recorded.load
 
@@ -134,7 +134,7 @@ class Facts:
         return min(came, default=None)
 
     @property
-    def injection_end_time(self) -> float | None:
+    def fault_injection_end_time(self) -> float | None:
         """The time at which the last fault-injection step finished. From then on, all faults were in effect."""
         return max((fault.end for fault in self.recorded.course.injected_faults), default=self.first_fault_time)
 
@@ -273,7 +273,7 @@ class Facts:
         found = []
         for fault in course.injected_faults:
             if self._is_worker_fault_step(fault) and course.wall_offset is not None:
-                rollback = course.rollback_step(fault)
+                rollback = course.find_rollback_step(fault)
                 begin = fault.at if fault.at is not None else course.step_effect_time(fault) + course.wall_offset
                 end = fault.end if rollback is None else course.rollback_time(rollback)
                 found.append(
@@ -338,6 +338,6 @@ def _describe_measurement(value: float | str | None) -> str:
     return "no data was recorded" if value is None else str(value)
 
 
-def join_first_names(names: Sequence[str]) -> str:
+def abbreviate_name_list(names: Sequence[str]) -> str:
     """Join the first five names, and add "..." if there are more."""
     return f"{', '.join(names[:5])}{' ...' if len(names) > 5 else ''}"

@@ -30,7 +30,7 @@ ABSENT_S = 3.0
 SILENCING = ("hang-", "partition-", "power-", "freeze-")
 
 
-def check_observer_had_no_gaps(facts: Facts) -> Check:
+def check_longest_polling_gap(facts: Facts) -> Check:
     """Check that the observer process polled every master and ZooKeeper server until the end of the drill, without a long pause."""
     history = facts.poll_history
     sampled: dict[str, Sequence[object]] = {**history.samples, **history.servers}
@@ -68,7 +68,7 @@ def _leaderless_start_time(facts: Facts, gap: Change) -> float:
     return float(min([gap.last.begin, *(at for at in silenced[-1:] if at < gap.first.end)]))
 
 
-def _final_leader_error(facts: Facts) -> str:
+def _unexpected_final_leader_error(facts: Facts) -> str:
     """Return an error message if the final leader is not the expected master, or an empty string."""
     ends = facts.expected_outcome.ends
     if ends == NOBODY:
@@ -160,7 +160,7 @@ def check_leader_change_count(facts: Facts) -> Check:
         return Check("leader_changes", text, None, wanted, "", False, "no leader was seen before the fault")
     names = leader_sequence(facts.poll_history, at)
     count = len(names) - 1
-    why = _final_leader_error(facts)
+    why = _unexpected_final_leader_error(facts)
     if not least <= count <= most:
         why = f"{' -> '.join(names)}: {count}, {wanted} expected"
     return Check("leader_changes", text, count, wanted, "", not why, why)
@@ -264,7 +264,7 @@ def check_first_response_is_standby(facts: Facts) -> Check:
 
     Only requests sent after the fault took effect count, because an earlier request may have been answered before the fault.
     """
-    fault_done, begun, name = facts.injection_end_time, facts.rollback_start_time, facts.original_leader
+    fault_done, begun, name = facts.fault_injection_end_time, facts.rollback_start_time, facts.original_leader
     text = f"first state of {name} after the rollback"
     if fault_done is None or begun is None:
         return check_equal("first_word_standby", text, None, "STANDBY", "", "no fault was rolled back")
@@ -289,7 +289,7 @@ def check_no_leader_during_outage(facts: Facts) -> Check:
 
     The period starts when the old leader must have stepped down, and ends when the fault is rolled back.
     """
-    done, text = facts.injection_end_time, "ALIVE responses during the outage"
+    done, text = facts.fault_injection_end_time, "ALIVE responses during the outage"
     if done is None or not facts.select_leader_samples(until=facts.first_fault_time):
         return check_equal("nobody_leads", text, None, 0, "", "no fault was injected, or there was no leader before it")
     until = facts.last_step_end_time if facts.rollback_start_time is None else facts.rollback_start_time

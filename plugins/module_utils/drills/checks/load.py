@@ -14,7 +14,7 @@ GOES_ON_JOBS = 2
 
 def check_no_jobs_failed(facts: Facts) -> Check:
     """Check that every job of the test application succeeded, before and after the fault."""
-    at, jobs = facts.first_fault_time, facts.load_application.jobs
+    at, jobs = facts.first_fault_time, facts.recorded_test_jobs.jobs
     failed = [job for job in jobs if not job.ok]
     text = f"jobs failed of {len(jobs)}"
     if failed:
@@ -29,7 +29,7 @@ def check_jobs_run_without_leader(facts: Facts) -> Check:
     text, window = "jobs failed while there was no leader", facts.confirmed_leaderless_interval
     if window is None:
         return check_equal("running_goes_on", text, None, 0, "", "no period without a leader was observed")
-    jobs = [job for job in facts.load_application.jobs if job.end > window[0] and job.begin < window[1]]
+    jobs = [job for job in facts.recorded_test_jobs.jobs if job.end > window[0] and job.begin < window[1]]
     failed = [job for job in jobs if not job.ok]
     if failed:
         return check_equal("running_goes_on", text, len(failed), 0, "", f"the first: {failed[0].error}")
@@ -42,7 +42,7 @@ def check_jobs_run_without_leader(facts: Facts) -> Check:
 def check_longest_job_stall(facts: Facts) -> Check:
     """Check the longest time in which the test application finished no job against its threshold."""
     at = facts.first_fault_time
-    jobs = facts.load_application.jobs
+    jobs = facts.recorded_test_jobs.jobs
     if at is not None and facts.plan.get("stage"):
         # The drill itself held a job until the fault, so the stall counts from the fault.
         jobs = [replace(job, end=max(job.end, at)) for job in jobs]
@@ -50,7 +50,7 @@ def check_longest_job_stall(facts: Facts) -> Check:
     return check_at_most(facts, "max_job_stall_s", "longest time without a finished job", value, "s", "no job before the fault")
 
 
-def check_new_application_time(facts: Facts) -> Check:
+def check_new_app_registration_time(facts: Facts) -> Check:
     """Check how long an application that was started after the recovery took to register. Its job must also succeed."""
     load = facts.recorded.newcomer
     right = [job for job in load.jobs if job.ok]

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts, check_equal, join_first_names
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import (
+    Check,
+    Facts,
+    abbreviate_name_list,
+    check_equal,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import SILENT_S
 
 #: A ZooKeeper server counts as slow if more than LATE_SHARE of its responses take at least LATE_S seconds.
@@ -24,12 +29,12 @@ def check_all_daemons_returned(facts: Facts) -> Check:
     there |= {f"ZooKeeper on {name}": any(one.mode for one in samples if one.end >= late) for name, samples in history.servers.items()}
     away = [name for name, is_there in there.items() if not is_there]
     text = "masters and ZooKeeper servers missing at the end"
-    return check_equal("all_back", text, len(away) if there else None, 0, "", join_first_names(away))
+    return check_equal("all_back", text, len(away) if there else None, 0, "", abbreviate_name_list(away))
 
 
 def check_paused_master_survived(facts: Facts) -> Check:
     """Check that the master that was paused with SIGSTOP was not killed, so that the same process resumed."""
-    begun, ended, name = facts.injection_end_time, facts.rollback_start_time, facts.original_leader
+    begun, ended, name = facts.fault_injection_end_time, facts.rollback_start_time, facts.original_leader
     text = f"connections refused by the master on {name} while it was paused"
     if begun is None or ended is None:
         return check_equal("same_process", text, None, 0, "", "no fault was rolled back")
@@ -40,7 +45,7 @@ def check_paused_master_survived(facts: Facts) -> Check:
 
 def check_zookeeper_was_slow(facts: Facts) -> Check:
     """Check that the fault took effect: every ZooKeeper server must have responded slowly while it was active."""
-    begun, ended, text = facts.injection_end_time, facts.rollback_start_time, "ZooKeeper servers that were not slow"
+    begun, ended, text = facts.fault_injection_end_time, facts.rollback_start_time, "ZooKeeper servers that were not slow"
     if begun is None or ended is None:
         return check_equal("servers_slow", text, None, 0, "", "no fault was rolled back")
     fast = []
@@ -48,4 +53,4 @@ def check_zookeeper_was_slow(facts: Facts) -> Check:
         during = [one for one in samples if begun < one.begin < ended]
         if sum(one.end - one.begin >= LATE_S for one in during) <= LATE_SHARE * len(during):
             fast.append(name)
-    return check_equal("servers_slow", text, len(fast) if facts.poll_history.servers else None, 0, "", join_first_names(fast))
+    return check_equal("servers_slow", text, len(fast) if facts.poll_history.servers else None, 0, "", abbreviate_name_list(fast))

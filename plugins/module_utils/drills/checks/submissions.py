@@ -7,9 +7,9 @@ from itertools import pairwise
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import (
     Check,
     Facts,
+    abbreviate_name_list,
     check_at_most,
     check_equal,
-    join_first_names,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import OUTAGE, QUEUED, SUPERVISED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
@@ -47,35 +47,38 @@ def check_submissions_acknowledged(facts: Facts) -> Check:
     return check_equal("submissions_failed", text, 0, 0, "")
 
 
-def _check_acknowledged_submissions(facts: Facts, name: str, text: str, wrong: list[str], known: bool = True) -> Check:
+def _build_submission_check(facts: Facts, name: str, text: str, wrong: list[str], known: bool = True) -> Check:
     """Return a check that passes if the list of problem submissions (`wrong`) is empty.
 
     The check fails for lack of data if no submission was acknowledged, or if the driver list is unavailable (`known` is false).
     """
     count = len(facts.periodic_submissions.acknowledged_submissions)
     value = len(wrong) if count and known else None
-    why = join_first_names(wrong) if wrong else "no submission was acknowledged" if not count else "the driver list is unavailable"
+    why = abbreviate_name_list(wrong) if wrong else "no submission was acknowledged" if not count else "the driver list is unavailable"
     return check_equal(name, f"{text}, of {count}", value, 0, "", why)
 
 
 def check_no_submissions_lost(facts: Facts) -> Check:
     """Check that every acknowledged submission ran."""
-    return _check_acknowledged_submissions(
-        facts, "submissions_lost", "acknowledged submissions that never ran", facts.periodic_submissions.keys_that_never_ran()
+    return _build_submission_check(
+        facts, "submissions_lost", "acknowledged submissions that never ran", facts.periodic_submissions.never_run_submission_keys()
     )
 
 
 def check_no_duplicate_runs(facts: Facts) -> Check:
     """Check that no submission ran more than once."""
-    return _check_acknowledged_submissions(
-        facts, "submissions_twice", "submissions that ran more than once", facts.periodic_submissions.keys_with_excess_runs()
+    return _build_submission_check(
+        facts, "submissions_twice", "submissions that ran more than once", facts.periodic_submissions.duplicated_submission_keys()
     )
 
 
 def check_submissions_finished(facts: Facts) -> Check:
     """Check that every submission that started also finished, unless the cluster reported that it did not."""
-    return _check_acknowledged_submissions(
-        facts, "submissions_unfinished", "submissions that started but did not finish", facts.periodic_submissions.unfinished_keys()
+    return _build_submission_check(
+        facts,
+        "submissions_unfinished",
+        "submissions that started but did not finish",
+        facts.periodic_submissions.unfinished_submission_keys(),
     )
 
 
@@ -84,10 +87,10 @@ def check_reported_driver_states(facts: Facts) -> Check:
     of = facts.periodic_submissions
     cut = any(of.was_driver_killed_by_fault(one) for one in of.acknowledged_submissions)
     text = "submissions reported in the wrong state" if cut else "submissions not reported as FINISHED"
-    return _check_acknowledged_submissions(facts, "states_wrong", text, of.describe_wrong_states(), of.drivers is not None)
+    return _build_submission_check(facts, "states_wrong", text, of.describe_wrong_states(), of.drivers is not None)
 
 
-def check_new_submission_time(facts: Facts) -> Check:
+def check_submit_time_after_recovery(facts: Facts) -> Check:
     """Check how long a submission that was sent after the recovery took to be accepted, including client startup.
 
     Its driver must also run exactly once and finish.
@@ -115,11 +118,15 @@ def check_submissions_during_outage(facts: Facts) -> Check:
     least = SENT_SPARKD if facts.is_sparkd else SENT_APACHE
     if len(sent) < least:
         return check_equal("outage_submissions", text, None, 0, "", f"{len(sent)} were sent during the outage, at least {least} are needed")
-    found = (("never ran", of.keys_that_never_ran()), ("did not finish", of.unfinished_keys()), ("ran twice", of.keys_with_excess_runs()))
+    found = (
+        ("never ran", of.never_run_submission_keys()),
+        ("did not finish", of.unfinished_submission_keys()),
+        ("ran twice", of.duplicated_submission_keys()),
+    )
     bad = {key: what for what, keys in found for key in keys}
     bad |= {one.key: "got no response" for one in of.made if one.unknown and not one.driver}
     wrong = [f"{key} {what}" for key, what in bad.items()]
-    return check_equal("outage_submissions", text, len(wrong), 0, "", join_first_names(wrong))
+    return check_equal("outage_submissions", text, len(wrong), 0, "", abbreviate_name_list(wrong))
 
 
 def _supervised_attempt_problems(of: Submissions, one: Submission, followed: str) -> list[str]:
@@ -200,4 +207,4 @@ def check_queued_drivers_survived(facts: Facts) -> Check:
         elif runs[0].begin < latest:
             wrong.append(f"{one.key} ran out of order")
         latest = max([latest, *(run.begin for run in runs)])
-    return check_equal("queued_kept", text, len(wrong), 0, "", join_first_names(wrong))
+    return check_equal("queued_kept", text, len(wrong), 0, "", abbreviate_name_list(wrong))

@@ -8,9 +8,9 @@ from dataclasses import replace
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import (
     Check,
     Facts,
+    abbreviate_name_list,
     check_at_most,
     check_equal,
-    join_first_names,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import leader_terms
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import Job, Sample
@@ -91,7 +91,7 @@ def _check_usage_unchanged(facts: Facts, what: str, text: str, unit: str) -> Che
     check = _compare_resource_usage(facts, what, text, unit)
     if check.ok or not (others := _unrelated_workload_ids(facts)):
         return check
-    return replace(check, allowed=True, why=f"{check.why}; other workloads were running: {join_first_names(others)}")
+    return replace(check, allowed=True, why=f"{check.why}; other workloads were running: {abbreviate_name_list(others)}")
 
 
 def _compare_resource_usage(facts: Facts, what: str, text: str, unit: str) -> Check:
@@ -137,7 +137,7 @@ def check_memory_usage_unchanged(facts: Facts) -> Check:
 
 def _jobs_and_pre_fault_executors(facts: Facts) -> tuple[list[Job], Mapping[str, str] | None]:
     """Return the jobs that recorded the application's executors, and the executors of the last such job before the fault (or None)."""
-    at, seen = facts.first_fault_time, [job for job in facts.load_application.jobs if job.executors is not None]
+    at, seen = facts.first_fault_time, [job for job in facts.recorded_test_jobs.jobs if job.executors is not None]
     return seen, next((job.executors for job in reversed(seen) if at is not None and job.end <= at), None)
 
 
@@ -164,7 +164,7 @@ def check_lost_task_restart_time(facts: Facts) -> Check:
     at, text = facts.first_fault_time, "until lost tasks ran elsewhere"
     begun = [
         when
-        for job in facts.load_application.jobs
+        for job in facts.recorded_test_jobs.jobs
         for host, when in job.begun_again
         if at is not None and when > at and facts.is_executor_loss_expected(host)
     ]
@@ -175,7 +175,7 @@ def check_lost_task_restart_time(facts: Facts) -> Check:
 def check_blocked_fetch_time(facts: Facts) -> Check:
     """Check the time until all tasks that fetched shuffle data from the lost host were unblocked."""
     at = facts.first_fault_time
-    ends = [end for job in facts.load_application.jobs for end in job.failed_fetches]
+    ends = [end for job in facts.recorded_test_jobs.jobs for end in job.failed_fetches]
     value = max(ends) - at if ends and at is not None else None
     return check_at_most(facts, "max_blocked_fetch_s", "until blocked fetches failed", value, "s", "no task fetched from the lost host")
 
@@ -199,7 +199,7 @@ def check_no_executors_lost(facts: Facts) -> Check:
     # the drill tested nothing, and the check fails.
     hit = {one.host for one in facts.recorded.course.injected_faults if one.name.startswith(OF_WORKERS)} - facts.expected_outcome.lost_on
     if bare := sorted(hit - {facts.inventory_name_for_address(place) for place in kept.values()}):
-        return check_equal("executors_lost", text, None, 0, "", f"no executor ran on the affected worker {join_first_names(bare)}")
+        return check_equal("executors_lost", text, None, 0, "", f"no executor ran on the affected worker {abbreviate_name_list(bare)}")
     lost = {name for alive in after for name in kept if name not in (alive or {})}
     text = f"executors lost of {len(kept)}" + (" on surviving hosts" if len(kept) < len(before) else "")
     why = f"lost: {', '.join(f'{name} on {kept[name]}' for name in sorted(lost))}"

@@ -164,7 +164,7 @@ if int(shown or 0):
 """
 
 
-def _set_watchdog_command(scene: Scene, unit: str, seconds: float) -> Command:
+def _watchdog_timeout_command(scene: Scene, unit: str, seconds: float) -> Command:
     return (*scene.python_command, "-I", "-c", _WATCHDOG, unit, str(int(seconds * 1_000_000)))
 
 
@@ -177,10 +177,10 @@ def build_hang_fault(scene: Scene, part: str, host: str, watched: bool = True, w
         fault_name(f"hang-{part}", host),
         host,
         what or f"SIGSTOP of the {CALLED[part]}",
-        (*((_set_watchdog_command(scene, unit, 0),) if switch else ()), _kill_unit_command(unit, whom, "STOP")),
+        (*((_watchdog_timeout_command(scene, unit, 0),) if switch else ()), _kill_unit_command(unit, whom, "STOP")),
         # SIGCONT fails if the unit has exited in the meantime, so that error is ignored.
         (
-            *((_set_watchdog_command(scene, unit, seconds),) if switch else ()),
+            *((_watchdog_timeout_command(scene, unit, seconds),) if switch else ()),
             shell_command('systemctl kill --signal=CONT "--kill-who=$2" "$1" 2>/dev/null || :', unit, whom),
             _start_unit_command(unit),
         ),

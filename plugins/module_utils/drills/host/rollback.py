@@ -31,7 +31,7 @@ class FaultError(Exception):
     """A fault or rollback is invalid or has failed."""
 
 
-def validate_name(what: str, name: str) -> str:
+def validate_fault_or_drill_name(what: str, name: str) -> str:
     """Validate and return a fault or drill name, which is used in paths, unit names and shell scripts. Raises FaultError."""
     if not _NAME.fullmatch(name):
         raise FaultError(f"{what} {name[:80]!r} is invalid: use 1 to 64 of a-z, 0-9, _ and -, starting with a letter or digit")
@@ -110,7 +110,7 @@ def build_rollback_script(fault: str, drill: str, undo: Sequence[Sequence[str]],
     return "\n".join(lines) + "\n"
 
 
-def journal_line(event: str, at: float, **more: Any) -> str:
+def format_journal_line(event: str, at: float, **more: Any) -> str:
     """Return a line for the host's log of faults.
 
     The events are "armed" (the rollback timer was set), "injected", "undone", "failed", and "healed" (a cleanup of all faults has

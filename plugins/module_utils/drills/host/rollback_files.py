@@ -88,7 +88,7 @@ class Store:
         """Append to the journal."""
         flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW
         with os.fdopen(os.open(self.journal, flags, 0o600), "a", encoding="utf-8") as file:
-            file.write(rollback.journal_line(event, time.time(), **more))
+            file.write(rollback.format_journal_line(event, time.time(), **more))
 
     def trim_journal(self) -> None:
         """Trim the journal to its last JOURNAL_BYTES if it has grown to twice that size."""

@@ -21,7 +21,7 @@ class TransferError(Exception):
     """A host returned invalid or unexpected file data."""
 
 
-def compress_file(file: BinaryIO, limit: int) -> tuple[str, int, bool]:
+def compress_file_to_base64(file: BinaryIO, limit: int) -> tuple[str, int, bool]:
     """Compress up to `limit` bytes of a file. Return the Base64 text, the number of bytes read, and whether the file was truncated."""
     packing, parts, left = zlib.compressobj(1), [], limit
     while left > 0 and (piece := file.read(min(PIECE_BYTES, left))):
@@ -31,7 +31,7 @@ def compress_file(file: BinaryIO, limit: int) -> tuple[str, int, bool]:
     return base64.b64encode(b"".join([*parts, packing.flush()])).decode(), limit - left, longer
 
 
-def decompress_chunks(text: str) -> Iterator[bytes]:
+def decompress_base64_in_chunks(text: str) -> Iterator[bytes]:
     """Yield the decompressed chunks of a packed file. Raise TransferError if it is invalid or larger than LIMIT_BYTES."""
     unpacking, size = zlib.decompressobj(), 0
     try:

@@ -65,14 +65,14 @@ def parse_work_script_output(lines: Iterable[str]) -> Work:
     """Parse the output of work.py. Raises HistoryError."""
     work, text = Work(), list(lines)
 
-    def apply_work_entry(entry: dict[str, Any]) -> None:
+    def record_states_or_release_time(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "ended":
             work.states.update({str(driver): str(state) for driver, state in entry["states"].items()})
         elif kind == "release" and work.released is None:
             work.released = float(entry["begin"])
 
-    convert_json_lines(apply_work_entry, text, "work file")
+    convert_json_lines(record_states_or_release_time, text, "work file")
     for one in parse_submissions(text):
         work.parts.setdefault(one.key.rpartition("-")[0].rpartition("-")[2], []).append(one)
     return work
@@ -92,7 +92,7 @@ def parse_wordcount(lines: Iterable[str]) -> WordCount | None:
     found: dict[str, Any] = {}
     sessions: set[str] = set()
 
-    def apply_wordcount_entry(entry: dict[str, Any]) -> None:
+    def record_wordcount_event(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind in ("counting", "wordcount"):
             sessions.update(f"{name} {entry[name]}" for name in ("session", "app") if entry.get(name))
@@ -103,5 +103,5 @@ def parse_wordcount(lines: Iterable[str]) -> WordCount | None:
         elif kind == "lost":
             found.update(error=str(entry["error"]))
 
-    convert_json_lines(apply_wordcount_entry, lines, "word count's file")
+    convert_json_lines(record_wordcount_event, lines, "word count's file")
     return WordCount(**found, sessions=frozenset(sessions)) if found else None

@@ -103,11 +103,11 @@ def parse_recording(plan: Mapping[str, Any], files: Files, before: Mapping[str, 
         begin=begin,
         newcomer_begun=newcomer and newcomer[0],
     )
-    return recorded if begin is None else _drop_earlier_records(recorded, begin)
+    return recorded if begin is None else _drop_records_before_drill(recorded, begin)
 
 
-def _drop_earlier_records(recorded: Recorded, begin: float) -> Recorded:
-    recorded.history = recorded.history.slice_from_time(begin)
+def _drop_records_before_drill(recorded: Recorded, begin: float) -> Recorded:
+    recorded.history = recorded.history.history_since(begin)
     recorded.load.jobs = [job for job in recorded.load.jobs if job.begin >= begin]
     recorded.shells = {name: session.without_earlier_commands(begin) for name, session in recorded.shells.items()}
     recorded.submissions = [one for one in recorded.submissions if one.begin >= begin]

@@ -64,7 +64,7 @@ def parse_session(lines: Iterable[str]) -> Session:
     """Parse the file of one spark-shell. Raises HistoryError."""
     session = Session()
 
-    def apply_session_entry(entry: dict[str, Any]) -> None:
+    def record_session_event(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "prompt":
             session.prompt_s = float(entry["seconds"])
@@ -75,5 +75,5 @@ def parse_session(lines: Iterable[str]) -> Session:
         elif kind == "answer":
             session.answers.append(_parse_command_result(entry))
 
-    convert_json_lines(apply_session_entry, lines, "shell's file")
+    convert_json_lines(record_session_event, lines, "shell's file")
     return session

@@ -92,14 +92,14 @@ class DrillRecord:
         """Return when a rollback began on its host, or the end of the step if that time was not recorded."""
         return step.end if step.at is None else self.step_effect_time(step)
 
-    def rollback_step(self, fault: StepRecord) -> StepRecord | None:
+    def find_rollback_step(self, fault: StepRecord) -> StepRecord | None:
         """Return the step that rolled back a fault, or None."""
         found = (step for step in self.successful_rollbacks if (step.name, step.host) == (fault.name, fault.host) and step.end >= fault.end)
         return next(found, None)
 
     def rollback_trigger(self, fault: StepRecord) -> str | None:
         """Return what rolled back a fault: "drill" (a step), "timer", "healing" (the final cleanup) or None."""
-        if self.rollback_step(fault):
+        if self.find_rollback_step(fault):
             return "drill"
         healings = [one for one in self.healed if one.host == fault.host or fault.where == "lab"]
         if any(f"the fault {fault.name} " in text for one in healings for text in one.interrupted):
@@ -129,7 +129,7 @@ def parse_steps(lines: Iterable[str]) -> DrillRecord:
     """Parse steps.jsonl. Raises HistoryError."""
     course = DrillRecord()
 
-    def apply_step_entry(entry: dict[str, Any]) -> None:
+    def record_step_event(entry: dict[str, Any]) -> None:
         kind = entry.get("kind")
         if kind == "begin":
             course.begin = float(entry["monotonic"])
@@ -140,7 +140,7 @@ def parse_steps(lines: Iterable[str]) -> DrillRecord:
             names, interrupted = (tuple(map(str, entry.get(name) or ())) for name in ("healed", "interrupted"))
             course.healed.append(HealingRecord(str(entry["host"]), tuple(map(str, entry["left"])), names, interrupted))
 
-    convert_json_lines(apply_step_entry, lines, "steps' file")
+    convert_json_lines(record_step_event, lines, "steps' file")
     return course
 
 

@@ -169,11 +169,11 @@ class Submissions:
         tries = self.runs.get(one.key, [])
         return self.was_run_killed_by_fault(tries[-1]) if tries else self._was_killed_before_start(one)
 
-    def keys_that_never_ran(self) -> list[str]:
+    def never_run_submission_keys(self) -> list[str]:
         """Return the keys of acknowledged submissions that never ran."""
         return [one.key for one in self.acknowledged_submissions if not self.runs.get(one.key) and not self.was_driver_killed_by_fault(one)]
 
-    def unfinished_keys(self) -> list[str]:
+    def unfinished_submission_keys(self) -> list[str]:
         """Return the keys of acknowledged submissions that started but did not finish.
 
         A submission is not returned if an injected fault killed its driver and the leader reports a terminal state for that driver.
@@ -196,7 +196,7 @@ class Submissions:
         known = [driver for name, driver in (self.drivers or {}).items() if name in ids and driver.supervised]
         return max(((driver.attempt or 1) + driver.starts - 1 for driver in known), default=1)
 
-    def keys_with_excess_runs(self) -> list[str]:
+    def duplicated_submission_keys(self) -> list[str]:
         """Return the keys of submissions that ran more often than allowed, whether or not they were acknowledged.
 
         A second run is allowed only for a supervised driver whose earlier run failed, or whose worker had a fault. In the latter case, the
@@ -212,7 +212,7 @@ class Submissions:
                 found.append(key)
         return found
 
-    def unacknowledged_run_keys(self) -> list[str]:
+    def keys_run_without_acknowledgement(self) -> list[str]:
         """Return the keys of submissions that ran without being acknowledged."""
         return sorted(set(self.runs) - {one.key for one in self.acknowledged_submissions})
 
@@ -260,7 +260,7 @@ def parse_runs(files: Mapping[str, Iterable[str]], prefix: str, hosts: Iterable[
     known = set(hosts)
     for host, lines in files.items():
 
-        def apply_run_event(entry: dict[str, Any], host: str = host) -> None:
+        def record_run_event(entry: dict[str, Any], host: str = host) -> None:
             key, event = str(entry.get("id", "")), entry.get("event")
             if not key.startswith(prefix) or event not in ("start", "fail", "end"):
                 return
@@ -275,7 +275,7 @@ def parse_runs(files: Mapping[str, Iterable[str]], prefix: str, hosts: Iterable[
             elif begun:
                 begun[-1].end = at
 
-        convert_json_lines(apply_run_event, lines, f"file of {host}")
+        convert_json_lines(record_run_event, lines, f"file of {host}")
     return runs
 
 

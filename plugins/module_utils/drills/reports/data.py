@@ -52,8 +52,8 @@ def compute_measurements(facts: Facts) -> dict[str, Any]:
         **_submission_stats(facts),
         **_shell_stats(facts),
         **_directory_entries(facts),
-        "jobs": len(facts.load_application.jobs),
-        "job_median_s": _median([job.end - job.begin for job in facts.load_application.jobs if job.ok]),
+        "jobs": len(facts.recorded_test_jobs.jobs),
+        "job_median_s": _median([job.end - job.begin for job in facts.recorded_test_jobs.jobs if job.ok]),
         "new_application_registered_s": None if registered is None else round(registered, 3),
         "cpu_short": None if short is None else round(short, 2),
     }
@@ -78,7 +78,7 @@ def _submission_stats(facts: Facts) -> dict[str, Any]:
     return {
         "submissions": len(of.made),
         "acknowledged": len(took),
-        "ran_unacknowledged": len(of.unacknowledged_run_keys()),
+        "ran_unacknowledged": len(of.keys_run_without_acknowledgement()),
         "cut_by_faults": sum(
             not of.has_completed_run(one.key) and of.was_driver_killed_by_fault(one) for one in of.acknowledged_submissions
         ),
@@ -104,7 +104,7 @@ def summarize_faults(facts: Facts) -> list[dict[str, Any]]:
     course, begin = facts.recorded.course, first_fault_time_or_end(facts)
     found = []
     for fault in course.injected_faults:
-        rollback = course.rollback_step(fault)
+        rollback = course.find_rollback_step(fault)
         found.append(
             {
                 "name": fault.name,

@@ -111,7 +111,7 @@ class Row:
     fault: str = ""
 
 
-def newest_entries(entries: Sequence[Entry]) -> list[Entry]:
+def newest_report_entries(entries: Sequence[Entry]) -> list[Entry]:
     """Return the newest entry for each drill, daemon implementation and deployment."""
     return [cell.newest_run for cell in _build_table_cells(entries).values()]
 
@@ -151,7 +151,7 @@ def render_index_page(entries: Sequence[Entry], unread: Sequence[str] = (), dril
         compared=_failover_comparison_chart(table),
         groups={group: [row_template_values(row) for row in matching] for group, matching in _group_rows_by_heading(run).items()},
         not_run=_group_rows_by_heading(left),
-        scale=[(log_scale_x(at), at) for at in _LINES],
+        scale=[(duration_to_log_scale_x(at), at) for at in _LINES],
         unread=unread[:50],
     )
 
@@ -273,7 +273,7 @@ def _row_time_range(row: Row) -> tuple[float, float]:
     return min(begins) - 0.15 * length, max(ends) + 0.25 * length
 
 
-def log_scale_x(value: float) -> float:
+def duration_to_log_scale_x(value: float) -> float:
     """Return the x coordinate in pixels for a duration on the logarithmic scale."""
     share = math.log(min(max(value, _LEAST), _MOST) / _LEAST) / math.log(_MOST / _LEAST)
     return 8 + share * (WIDTH - 16)
@@ -292,10 +292,10 @@ def _log_scale_markers(row: Row) -> list[dict[str, Any]]:
             {
                 "kind": kind,
                 "y": HEIGHT / 2 + {SPARKD: -9, APACHE: 9}.get(kind, 0),
-                "before": None if known is None or any(one["before"] for one in found) else (log_scale_x(known), known),
-                "limit": None if limit is None else (log_scale_x(limit), limit),
+                "before": None if known is None or any(one["before"] for one in found) else (duration_to_log_scale_x(known), known),
+                "limit": None if limit is None else (duration_to_log_scale_x(limit), limit),
                 "values": [
-                    (log_scale_x(value), value)
+                    (duration_to_log_scale_x(value), value)
                     for value in (min(cell.headline_measurements), median(cell.headline_measurements), max(cell.headline_measurements))
                 ],
             }

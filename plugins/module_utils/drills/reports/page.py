@@ -55,7 +55,7 @@ def render_report_page(report: Mapping[str, Any], logs: Mapping[str, str]) -> st
 
 
 def _render_at_detail_level(report: Mapping[str, Any], logs: Mapping[str, str], detail: _Detail) -> str:
-    judged, run = reports.has_verdict(report), report["run"]
+    judged, run = reports.is_passed_or_failed(report), report["run"]
     old, new = report["measured"].get("old_leader"), report["measured"].get("new_leader")
     return render_template(
         "report.html",
@@ -98,7 +98,7 @@ def _headline_measurement(report: Mapping[str, Any]) -> dict[str, Any] | None:
     if selected is not None and selected["ok"]:
         # If the main check passed but another check failed, show the failed check as the headline.
         selected = next(iter(reports.failed_checks(report)), selected)
-    if selected is None or (selected["value"] is None and not reports.has_verdict(report)):
+    if selected is None or (selected["value"] is None and not reports.is_passed_or_failed(report)):
         return None
     value = to_float_or_none(selected["value"])
     if selected["unit"] != "s" or value is None:

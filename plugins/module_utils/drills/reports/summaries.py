@@ -76,7 +76,7 @@ def unhealthy_cluster_warning(verdict: str) -> str:
     return f"the cluster is not healthy now: {to_single_line(verdict)}. See playbooks/status.yml" if verdict else ""
 
 
-def series_failure_message(outcomes: Sequence[Result], missed: Sequence[str] = ()) -> str:
+def drill_series_failure_message(outcomes: Sequence[Result], missed: Sequence[str] = ()) -> str:
     """Return why a series of drills failed, or an empty string. `missed` lists failures across runs, such as exceeded medians."""
     if all(one.verdict == SKIPPED for one in outcomes):
         return "no drill was run: " + ("this cluster supports none of them" if outcomes else "check the value of --tags")
@@ -85,7 +85,7 @@ def series_failure_message(outcomes: Sequence[Result], missed: Sequence[str] = (
     return "; ".join([*([f"{len(bad)} of {len(outcomes)} drills did not pass: {names}"] if bad else []), *missed])
 
 
-def subtract_test_load(report: Mapping[str, Any], kept: Mapping[str, Any], memory_mb: int) -> dict[str, Any]:
+def exclude_test_load_from_usage(report: Mapping[str, Any], kept: Mapping[str, Any], memory_mb: int) -> dict[str, Any]:
     """Return the status report with the cores and memory of the drill's own test applications counted as free.
 
     In a series of drills, the test applications keep running from one drill to the next. `kept` has the number of their executors. Each
@@ -97,7 +97,7 @@ def subtract_test_load(report: Mapping[str, Any], kept: Mapping[str, Any], memor
     return {**report, "cores_used": cores, "memory_used_mb": memory}
 
 
-def interrupted_faults(answers: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def describe_leftover_faults(answers: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return the faults that an earlier, interrupted drill left behind, from each host's cleanup result.
 
     Each fault has a safety timer on its host. Faults that this timer has already rolled back are included.

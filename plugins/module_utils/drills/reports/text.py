@@ -16,7 +16,7 @@ SHORT = 0.5
 
 def render_text_report(report: Mapping[str, Any]) -> str:
     """Return the report as text: the faults, the measurements with their thresholds, and the verdict on the last line."""
-    judged = reports.has_verdict(report)
+    judged = reports.is_passed_or_failed(report)
     shown = [check for check in report["checks"] if judged or check["value"] is not None]
     rows = [
         (check["text"], format_value(check["value"]), check["unit"], format_threshold(check), _format_check_result(check) if judged else "")

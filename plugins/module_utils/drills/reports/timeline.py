@@ -88,7 +88,7 @@ class Picture:
         return self.width - 10
 
     @property
-    def has_names_on_left(self) -> bool:
+    def has_lane_names_on_left(self) -> bool:
         """Whether lane names are drawn to the left of the lanes."""
         return self.gutter > 50
 
@@ -309,12 +309,12 @@ def _draw_named_lane(view: Picture, name: str, found: Sequence[Span], height: fl
     """Draw a named lane and advance to the next row."""
     _draw_lane_name(view, name, height)
     view.draw_lane_background(height)
-    (_draw_work_bars if bars else _draw_state_blocks)(view, found, height)
+    (_draw_workload_bars if bars else _draw_state_blocks)(view, found, height)
     view.y += height + 5
 
 
 def _draw_lane_name(view: Picture, name: str, height: float) -> None:
-    if view.has_names_on_left:
+    if view.has_lane_names_on_left:
         view.draw_text("name", 0, view.y + height / 2 + 4, truncate_text(name, 20), title=name)
     else:
         view.y += 14
@@ -323,7 +323,7 @@ def _draw_lane_name(view: Picture, name: str, height: float) -> None:
 
 def _draw_heading(view: Picture, text: str) -> None:
     view.y += 7
-    view.draw_text("group", 0 if view.has_names_on_left else view.gutter, view.y + 9, text)
+    view.draw_text("group", 0 if view.has_lane_names_on_left else view.gutter, view.y + 9, text)
     view.y += 15
 
 
@@ -351,7 +351,7 @@ def _draw_state_blocks(view: Picture, found: Sequence[Span], height: float, titl
         view.draw_path(kind, "".join(boxes))
 
 
-def _draw_work_bars(view: Picture, found: Sequence[Span], height: float) -> None:
+def _draw_workload_bars(view: Picture, found: Sequence[Span], height: float) -> None:
     """Draw bars for jobs, commands or submissions. A failed bar fills the lane's height and has a cross."""
     shown = _merge_narrow_spans(view, found)
     titled = len(shown) <= view.titles
@@ -427,7 +427,7 @@ def _fault_label(one: Span, faults: Mapping[str, Mapping[str, Any]]) -> str:
 def _draw_faults_in_one_lane(view: Picture, seen: Sequence[Span], faults: Mapping[str, Mapping[str, Any]]) -> None:
     """Draw the faults of a soak test in one lane, with descriptions in tooltips."""
     view.y += 6
-    if view.has_names_on_left:
+    if view.has_lane_names_on_left:
         _draw_lane_name(view, "faults", 14)
     shown = _merge_narrow_spans(view, seen[:_DRAWN])
     for one in shown:
@@ -483,7 +483,7 @@ def _draw_worker_counts(view: Picture, series: Mapping[str, Any]) -> None:
         return
     _draw_heading(view, "workers alive")
     height = 26.0
-    if view.has_names_on_left:
+    if view.has_lane_names_on_left:
         _draw_lane_name(view, f"of {most:g}", height)
     view.draw_lane_background(height)
     for one in counted:
@@ -512,7 +512,7 @@ def _worker_count_spans(view: Picture, series: Mapping[str, Any]) -> tuple[float
 
 def _draw_grid_and_axis(view: Picture, report: Mapping[str, Any]) -> None:
     """Draw the grid, the vertical fault lines and the time axis."""
-    step = _choose_grid_interval(view.end - view.begin, (view.right_edge_x - view.gutter) / (78 if view.has_names_on_left else 56))
+    step = _choose_grid_interval(view.end - view.begin, (view.right_edge_x - view.gutter) / (78 if view.has_lane_names_on_left else 56))
     at = math.ceil(view.begin / step) * step
     while at <= view.end + 1e-9:
         x = view.time_to_x(at)

@@ -132,20 +132,20 @@ class Watched:
     _last_sampled: dict[str, float] = field(default_factory=dict)
     _beyond: dict[tuple[str, str], bool] = field(default_factory=dict)
 
-    def read_observer_lines(self, lines: Iterable[str]) -> None:
+    def load_and_check_polls(self, lines: Iterable[str]) -> None:
         """Read the observer's lines. Raises HistoryError."""
         stream = iter(lines)
         while batch := list(islice(stream, BATCH)):
             seen = parse_poll_history(batch, ())
             for samples in seen.samples.values():
                 for sample in samples:
-                    self._process_master_sample(sample)
+                    self._record_and_check_sample(sample)
             for name, servers in seen.servers.items():
                 for server in servers:
                     _append_collapsing_repeats(self.history.servers.setdefault(name, []), server, lambda one: one.mode)
         self.found.measured |= {"samples": self.samples, "observer_pause_s": round(self.blind_s, 3)}
 
-    def _process_master_sample(self, sample: Sample) -> None:
+    def _record_and_check_sample(self, sample: Sample) -> None:
         self.samples += 1
         self.blind_s = max(self.blind_s, sample.begin - self._last_sampled.get(sample.name, sample.begin))
         self._last_sampled[sample.name] = sample.begin
@@ -156,18 +156,18 @@ class Watched:
     def _check_reported_capacity(self, sample: Sample) -> None:
         exists, cores = self.exists, self.exists.cores if sample.cores is None else sample.cores
         counted = (("workers", sample.alive_workers), ("cores", sample.cores_used), ("memory", sample.memory_used_mb))
-        self._record_violation_once("capacity_negative", sample, [f"{what} {value}" for what, value in counted if value < 0])
+        self._record_violation_if_new("capacity_negative", sample, [f"{what} {value}" for what, value in counted if value < 0])
         limits = (
             ("ALIVE workers", sample.alive_workers, exists.workers, "exist"),
             ("cores in use", sample.cores_used, cores, "are offered"),
             ("cores offered", cores, exists.cores, "exist"),
             ("MiB in use", sample.memory_used_mb, exists.memory_mb, "exist"),
         )
-        self._record_violation_once(
+        self._record_violation_if_new(
             "capacity_exceeded", sample, [f"{value} {what}, {most} {verb}" for what, value, most, verb in limits if value > most]
         )
 
-    def _record_violation_once(self, rule: str, sample: Sample, wrong: Sequence[str]) -> None:
+    def _record_violation_if_new(self, rule: str, sample: Sample, wrong: Sequence[str]) -> None:
         """Record a violation if `wrong` lists problems and the master's previous sample had none. A lasting problem thus counts once."""
         if wrong and not self._beyond.get((rule, sample.name)):
             self.found.record_violation(rule, sample.end, f"{sample.name} reports: {', '.join(wrong)}")
@@ -239,7 +239,7 @@ class DriverStates:
         return f"driver states were not recorded for the last {last - self.until:.0f} s" if self.until < last - SLACK_S else ""
 
 
-def parse_driver_states(lines: Iterable[str], found: Violations) -> DriverStates:
+def parse_and_check_driver_states(lines: Iterable[str], found: Violations) -> DriverStates:
     """Parse the driver state file, and record a violation if a final state changed. Raises HistoryError."""
     states = DriverStates()
     for entry in _parse_entries_in_batches(lines, "driver state file"):
@@ -296,14 +296,14 @@ def check_submissions(
         alone = Submissions([one], {one.key: tries} if tries else {}, drivers, tuple(near))
         state = drivers[driver].state if driver in drivers else "nothing"
         about = f"{one.key} ({driver}; the cluster reports {state})"
-        if alone.keys_with_excess_runs():
+        if alone.duplicated_submission_keys():
             where = ", ".join(f"{run.host} {run.pid}" for run in tries)
             found.record_violation("work_twice", tries[1].begin - offset, f"{about} ran {len(tries)} times: {where}")
         if not one.driver:
             continue
-        if alone.keys_that_never_ran():
+        if alone.never_run_submission_keys():
             found.record_violation("work_lost", one.end, f"{about} was acknowledged and never ran")
-        elif alone.unfinished_keys():
+        elif alone.unfinished_submission_keys():
             found.record_violation("work_cut", tries[-1].begin - offset, f"{about} started on {tries[-1].host} but did not finish")
         elif driver not in drivers:
             unknown += 1

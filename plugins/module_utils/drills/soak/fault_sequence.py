@@ -91,7 +91,7 @@ class Turn:
         return asdict(self)
 
 
-def cluster_shape(scene: Scene) -> Shape:
+def summarize_cluster_topology(scene: Scene) -> Shape:
     """Return the cluster properties that determine which faults can be scheduled."""
     counted = (len(scene.masters), len(scene.workers), len(scene.servers))
     return Shape(scene.daemons, scene.recovery_mode, scene.lab, *counted, seat_may_lead=scene.seat in scene.masters)

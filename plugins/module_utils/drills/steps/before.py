@@ -11,14 +11,14 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene i
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import waits as wait_steps
 
 
-def master_without_worker(scene: Scene) -> str:
+def preferred_leader_host(scene: Scene) -> str:
     """Return a master whose host runs no worker, preferring the leader. If there is no such master, return the leader."""
     free: list[str] = [name for name in scene.masters if name not in scene.workers]
     led: str = scene.leader
     return led if not free or led in free else free[0]
 
 
-def move_leadership(scene: Scene, wanted: str) -> list[Step]:
+def leader_move_steps(scene: Scene, wanted: str) -> list[Step]:
     """Return steps that make the master on the host `wanted` the leader.
 
     A restarted master goes to the back of the election queue. The steps restart the other standbys and then the leader, which leaves
@@ -35,28 +35,28 @@ def move_leadership(scene: Scene, wanted: str) -> list[Step]:
         steps.append(moved)
         if last:
             steps.append(Wait("leads", wait_steps.recovery_timeout_s(scene), {"host": wanted}, must=True))
-        steps += [wait_steps.wait_for_standby(name, must=True), faults.build_rollback_step(moved, "ensure that the master is running")]
+        steps += [wait_steps.build_standby_wait(name, must=True), faults.build_rollback_step(moved, "ensure that the master is running")]
     return steps
 
 
-def move_leader_off_workers(scene: Scene) -> list[Step]:
+def leader_off_workers_steps(scene: Scene) -> list[Step]:
     """Return steps that move leadership to a master whose host runs no worker."""
-    return move_leadership(scene, master_without_worker(scene))
+    return leader_move_steps(scene, preferred_leader_host(scene))
 
 
-def move_zookeeper_leader_off_host(scene: Scene, host: str) -> list[Step]:
+def zookeeper_leader_off_host_steps(scene: Scene, host: str) -> list[Step]:
     """Return steps that move the ZooKeeper leader off a host. This needs at least three managed servers."""
     if scene.ensemble_leader != host or len(scene.servers) < 3:
         return []
     moved = faults.build_restart_fault(scene, faults.ZOOKEEPER, host, "restart the ZooKeeper leader")
     return [
         moved,
-        wait_steps.wait_for_zookeeper_servers(len(scene.servers)),
+        wait_steps.build_zookeeper_serving_wait(len(scene.servers)),
         faults.build_rollback_step(moved, "ensure that the server is running"),
     ]
 
 
-def move_zookeeper_leader_to_host(scene: Scene, host: str) -> list[Step]:
+def zookeeper_leader_to_host_steps(scene: Scene, host: str) -> list[Step]:
     """Return steps that move the ZooKeeper leader to a host. This needs exactly three servers, including that host.
 
     ZooKeeper elects the server with the most recent state. The steps stop the current leader, wait for an election, and then stop the
@@ -69,20 +69,20 @@ def move_zookeeper_leader_to_host(scene: Scene, host: str) -> list[Step]:
     one, two = (faults.build_stop_fault(scene, faults.ZOOKEEPER, name, "stop a server to force an election") for name in (first, second))
     return [
         one,
-        wait_steps.wait_for_zookeeper_servers(2),
+        wait_steps.build_zookeeper_serving_wait(2),
         two,
         faults.build_rollback_step(one, "start the first server as a follower"),
-        wait_steps.wait_for_zookeeper_servers(2),
+        wait_steps.build_zookeeper_serving_wait(2),
         faults.build_rollback_step(two, "start the second server as a follower"),
-        wait_steps.wait_for_zookeeper_servers(3),
+        wait_steps.build_zookeeper_serving_wait(3),
     ]
 
 
-def separate_leaders(scene: Scene) -> list[Step]:
+def leaders_on_separate_hosts_steps(scene: Scene) -> list[Step]:
     """Return steps that put the Spark leader on a host without a worker, and the ZooKeeper leader on another host."""
-    return move_zookeeper_leader_off_host(scene, master_without_worker(scene)) or move_leader_off_workers(scene)
+    return zookeeper_leader_off_host_steps(scene, preferred_leader_host(scene)) or leader_off_workers_steps(scene)
 
 
-def colocate_leaders(scene: Scene) -> list[Step]:
+def leaders_on_same_host_steps(scene: Scene) -> list[Step]:
     """Return steps that put the Spark leader and the ZooKeeper leader on the same host without a worker."""
-    return move_zookeeper_leader_to_host(scene, master_without_worker(scene)) or move_leader_off_workers(scene)
+    return zookeeper_leader_to_host_steps(scene, preferred_leader_host(scene)) or leader_off_workers_steps(scene)

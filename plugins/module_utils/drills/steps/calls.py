@@ -79,7 +79,7 @@ def build_module_call(step: Mapping[str, Any], setting: Setting) -> Call | None:
     return maker(step, setting)
 
 
-def _rollback_arguments(step: Mapping[str, Any], setting: Setting) -> dict[str, Any]:
+def _rollback_dir_and_timer_arguments(step: Mapping[str, Any], setting: Setting) -> dict[str, Any]:
     """Return the module arguments that select the rollback directory and the timer type."""
     if step["where"] == LAB:
         return {"directory": setting.lab_directory, "timer": "process"}
@@ -95,13 +95,15 @@ def _build_inject_fault_call(step: Mapping[str, Any], setting: Setting) -> Call:
         "undo": step["undo"],
         "unit": step["unit"],
         "after_s": step["after_s"] or setting.undo_after_s,
-        **_rollback_arguments(step, setting),
+        **_rollback_dir_and_timer_arguments(step, setting),
     }
     return Call("drill_fault", arguments)
 
 
 def _build_rollback_call(step: Mapping[str, Any], setting: Setting) -> Call:
-    return Call("drill_fault", {"state": "undone", "name": step["name"], "drill": setting.drill, **_rollback_arguments(step, setting)})
+    return Call(
+        "drill_fault", {"state": "undone", "name": step["name"], "drill": setting.drill, **_rollback_dir_and_timer_arguments(step, setting)}
+    )
 
 
 def _build_wait_call(step: Mapping[str, Any], setting: Setting) -> Call:
@@ -176,11 +178,13 @@ def nested_playbook_command(program: str, playbook: str, inventory: str, options
 
     The nested run must inherit options such as --extra-vars. Otherwise it could deploy different settings, or even different daemons.
     """
-    given = [word for name, option in _PASSED_ON.items() for value in _option_values(options.get(name)) for word in (option, str(value))]
+    given = [
+        word for name, option in _PASSED_ON.items() for value in _option_value_as_list(options.get(name)) for word in (option, str(value))
+    ]
     return [program, "-i", inventory, playbook, *given]
 
 
-def _option_values(given: Any) -> Sequence[Any]:
+def _option_value_as_list(given: Any) -> Sequence[Any]:
     """Return an option's values as a sequence, whether the option was absent, given once or repeated."""
     return [given] if isinstance(given, str) and given else given or ()
 

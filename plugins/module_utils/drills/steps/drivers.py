@@ -21,7 +21,7 @@ SUPERVISED_S = 60.0
 BLOCKERS_MAX = 64
 
 
-def work_script_command(scene: Scene, command: str, *options: str) -> tuple[str, ...]:
+def driver_workload_command(scene: Scene, command: str, *options: str) -> tuple[str, ...]:
     """Return the command line for a work.py command on the observer host."""
     of = scene.settings
     return (
@@ -90,7 +90,7 @@ def _mark_driver_host_step(scene: Scene, host: str, mark: str) -> Fault:
     return Fault(faults.fault_name("found-worker", host), host, what, (ask,), (forget,), unit=scene.systemd_unit_name(faults.WORKER))
 
 
-def _restrict_to_driver_host(fault: Fault) -> Fault:
+def _limit_fault_to_driver_host(fault: Fault) -> Fault:
     """Return a copy of the fault that takes effect only on a host with the marker file _HERE.
 
     The drill must kill the worker that runs a certain driver, but that worker is unknown during planning. The fault is therefore planned
@@ -106,20 +106,21 @@ def supervised_driver_steps(scene: Scene) -> list[Step]:
     # This is the key that work.py gives the driver. It appears in the driver's command line.
     mark = f"{scene.settings['key']}-supervised-1"
     down = [
-        _restrict_to_driver_host(faults.build_kill_and_keep_down_fault(scene, faults.WORKER, name, "all", what)) for name in scene.workers
+        _limit_fault_to_driver_host(faults.build_kill_and_keep_down_fault(scene, faults.WORKER, name, "all", what))
+        for name in scene.workers
     ]
-    submit = work_script_command(scene, "supervise", f"--work-s={SUPERVISED_S:g}")
+    submit = driver_workload_command(scene, "supervise", f"--work-s={SUPERVISED_S:g}")
     return [
         Run("supervise", submit, may_fail=False, what="submit a supervised driver"),
         *(_wait_for_driver_restart_step(scene, name, mark) for name in (scene.workers if scene.daemons == "apache" else ())),
         faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         *(_mark_driver_host_step(scene, name, mark) for name in scene.workers),
         *down,
-        Run("wait", work_script_command(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
+        Run("wait", driver_workload_command(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
         *(faults.build_rollback_step(one, "the worker is started") for one in down),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
+        wait_steps.build_standby_wait(scene.leader),
         Pause(3, "the cluster has recovered"),
     ]
 
@@ -131,17 +132,17 @@ def submissions_during_outage_steps(scene: Scene) -> list[Step]:
         *down,
         Run(
             "outage",
-            work_script_command(scene, "outage", f"--seconds={OUTAGE_S}"),
+            driver_workload_command(scene, "outage", f"--seconds={OUTAGE_S}"),
             background=True,
             timeout_s=300,
             what="start submitting drivers",
         ),
         Pause(OUTAGE_S / 2, "drivers are submitted during the outage"),
         *(faults.build_rollback_step(one, "the master is started") for one in down),
-        wait_steps.wait_for_leader(scene),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_leader_wait(scene),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         Pause(OUTAGE_S / 2, "the pending submissions are accepted"),
-        Run("wait", work_script_command(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
+        Run("wait", driver_workload_command(scene, "wait", "--timeout-s=200"), timeout_s=240, what="wait for all submissions to finish"),
     ]
 
 
@@ -150,12 +151,15 @@ def queued_drivers_survive_steps(scene: Scene) -> list[Step]:
     if len(scene.workers) > BLOCKERS_MAX:
         raise Refusal(f"the cluster has {len(scene.workers)} workers; the drill can fill at most {BLOCKERS_MAX}, with one driver each")
     return [
-        Run("queue", work_script_command(scene, "queue"), may_fail=False, what="fill all workers and queue drivers"),
+        Run("queue", driver_workload_command(scene, "queue"), may_fail=False, what="fill all workers and queue drivers"),
         faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
-        wait_steps.wait_for_other_leader(scene),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_other_leader_wait(scene),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         Run(
-            "release", work_script_command(scene, "release", "--timeout-s=200"), timeout_s=240, what="free capacity for the queued drivers"
+            "release",
+            driver_workload_command(scene, "release", "--timeout-s=200"),
+            timeout_s=240,
+            what="free capacity for the queued drivers",
         ),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_standby_wait(scene.leader),
     ]

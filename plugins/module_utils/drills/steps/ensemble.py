@@ -27,8 +27,8 @@ def _server_outage_steps(scene: Scene, down: list[Fault], why: str, seconds: flo
         *down,
         Pause(seconds, why),
         *back,
-        wait_steps.wait_for_zookeeper_servers(len(scene.servers)),
-        wait_steps.wait_for_leader(scene),
+        wait_steps.build_zookeeper_serving_wait(len(scene.servers)),
+        wait_steps.build_leader_wait(scene),
         Pause(3, "the ensemble has recovered"),
     ]
 
@@ -84,5 +84,5 @@ def slow_zookeeper_steps(scene: Scene) -> list[Step]:
         *slow,
         Pause(SLOW_S, "the ensemble is slow"),
         *(faults.build_rollback_step(one, "the server runs at full speed again") for one in slow),
-        wait_steps.wait_for_zookeeper_servers(len(scene.servers)),
+        wait_steps.build_zookeeper_serving_wait(len(scene.servers)),
     ]

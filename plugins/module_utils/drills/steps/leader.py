@@ -14,7 +14,7 @@ def leader_kill_steps(scene: Scene) -> list[Step]:
     """Kill the leader's process. systemd restarts it."""
     return [
         faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
     ]
 
 
@@ -23,7 +23,7 @@ def leader_stop_steps(scene: Scene) -> list[Step]:
     down = faults.build_stop_fault(scene, faults.MASTER, scene.leader, "the leading master is stopped, as by stop-master.sh")
     return [
         down,
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         Pause(3, "the old leader is down"),
         faults.build_rollback_step(down, "the old leader is started"),
     ]
@@ -33,7 +33,7 @@ def handover_steps(scene: Scene) -> list[Step]:
     """Restart the leader, which passes leadership to a standby before it exits."""
     return [
         faults.build_restart_fault(scene, faults.MASTER, scene.leader, "the leading master is restarted"),
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
     ]
 
 
@@ -44,10 +44,10 @@ def old_leader_returns_steps(scene: Scene) -> list[Step]:
     )
     return [
         down,
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         Pause(5, "the old leader is down"),
         faults.build_rollback_step(down, "the old leader is started"),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_standby_wait(scene.leader),
         Pause(5, "both masters are running"),
     ]
 
@@ -66,9 +66,9 @@ def _build_hang_steps(scene: Scene, watched: bool) -> list[Step]:
             hang_duration_s(scene),
             "exceed the session timeout" + (" and the watchdog" if watched and scene.settings.get("watchdog_s") else ""),
         ),
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         faults.build_rollback_step(fault, "SIGCONT"),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_standby_wait(scene.leader),
         Pause(3, "both masters are running"),
     ]
 
@@ -87,7 +87,7 @@ def _wait_for_executor_loss_steps(scene: Scene) -> list[Step]:
     """Wait until the executors on the leader's host are declared lost. Until then, their tasks block the test application's job."""
     if scene.leader not in scene.workers or len(scene.workers) == 1:
         return []
-    return [wait_steps.wait_for_jobs_or_submissions("jobs", 1, wait_steps.recovery_timeout_s(scene))]
+    return [wait_steps.build_job_or_submission_wait("jobs", 1, wait_steps.recovery_timeout_s(scene))]
 
 
 def leader_power_cut_steps(scene: Scene) -> list[Step]:
@@ -95,7 +95,7 @@ def leader_power_cut_steps(scene: Scene) -> list[Step]:
     cut = faults.build_power_cut_fault(scene.leader, "the leading master's host loses power")
     return [
         cut,
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         *_wait_for_executor_loss_steps(scene),
         Pause(5, "the host is down"),
         faults.build_rollback_step(cut, "the host is switched on"),
@@ -116,11 +116,11 @@ def _build_partition_steps(scene: Scene, with_server: bool) -> list[Step]:
     cut = faults.build_network_partition_fault(scene, scene.leader, with_server)
     return [
         cut,
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         Pause(float(scene.settings["session_s"]) + MARGIN_S, "the old leader stays disconnected"),
         *_wait_for_executor_loss_steps(scene),
         faults.build_rollback_step(cut, "the network is restored"),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_standby_wait(scene.leader),
     ]
 
 
@@ -134,24 +134,24 @@ def leader_disk_full_steps(scene: Scene) -> list[Step]:
     steps: list[Step] = [
         full,
         faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master, which has no disk space"),
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         # Wait until the killed master is back as STANDBY. Otherwise the next kill could leave no master running.
-        wait_steps.wait_for_standby(scene.leader, must=True),
+        wait_steps.build_standby_wait(scene.leader, must=True),
     ]
     for name in scene.standbys:
         steps += [
-            wait_steps.wait_for_jobs_or_submissions("submissions", 1),  # The checks need an accepted submission after each leader change.
+            wait_steps.build_job_or_submission_wait("submissions", 1),  # The checks need an accepted submission after each leader change.
             faults.build_kill_fault(scene, faults.MASTER, name, "SIGKILL of the new leader"),
-            wait_steps.wait_for_other_leader(scene, name),
-            wait_steps.wait_for_standby(name, must=True),
+            wait_steps.build_other_leader_wait(scene, name),
+            wait_steps.build_standby_wait(name, must=True),
         ]
     return [
         *steps,
-        wait_steps.wait_for_leader(scene, scene.leader),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_leader_wait(scene, scene.leader),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         Pause(6, "the master leads with a full disk"),
-        wait_steps.wait_for_jobs_or_submissions("submissions", 1),
+        wait_steps.build_job_or_submission_wait("submissions", 1),
         faults.build_rollback_step(full, "the disk space is freed and the master is restarted"),
-        wait_steps.wait_for_other_leader(scene),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_other_leader_wait(scene),
+        wait_steps.build_standby_wait(scene.leader),
     ]

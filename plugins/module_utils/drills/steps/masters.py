@@ -19,7 +19,7 @@ def standby_kill_steps(scene: Scene) -> list[Step]:
     return [
         faults.build_kill_fault(scene, faults.MASTER, host, "SIGKILL of a standby master"),
         Pause(5, "allow time for the dead standby to be removed from the election"),
-        wait_steps.wait_for_standby(host),
+        wait_steps.build_standby_wait(host),
     ]
 
 
@@ -34,12 +34,12 @@ def rolling_outage_steps(scene: Scene) -> list[Step]:
         steps += [
             Look(),
             down,
-            wait_steps.wait_for_other_leader(scene, LEADER),
+            wait_steps.build_other_leader_wait(scene, LEADER),
             Pause(5, "two masters are left"),
             faults.build_rollback_step(down, "the killed master is started"),
             # Wait for the master to return. Otherwise a later round could kill the last master.
             Wait("status", wait_steps.START_S, {"host": LEADER, "status": "STANDBY"}, must=True),
-            wait_steps.wait_for_jobs_or_submissions("submissions", 1),  # The checks need an accepted submission after each leader change.
+            wait_steps.build_job_or_submission_wait("submissions", 1),  # The checks need an accepted submission after each leader change.
         ]
     return steps
 
@@ -61,7 +61,7 @@ def all_masters_down_steps(scene: Scene) -> list[Step]:
         *down,
         Pause(10, "there is no master"),
         *(faults.build_rollback_step(one, "the master is started") for one in down),
-        wait_steps.wait_for_leader(scene),
+        wait_steps.build_leader_wait(scene),
     ]
 
 
@@ -75,9 +75,9 @@ def single_master_restart_steps(scene: Scene) -> list[Step]:
             # Right after the kill, the latest poll may still show the master as ALIVE. Pause first, so that the next step does not mistake
             # that poll for a recovery.
             Pause(2, "the process is gone"),
-            wait_steps.wait_for_leader(scene, scene.leader),
-            wait_steps.wait_for_worker_count(scene, len(scene.workers)),
-            wait_steps.wait_for_jobs_or_submissions("submissions", 1),  # The checks need an accepted submission after each restart.
+            wait_steps.build_leader_wait(scene, scene.leader),
+            wait_steps.build_worker_count_wait(scene, len(scene.workers)),
+            wait_steps.build_job_or_submission_wait("submissions", 1),  # The checks need an accepted submission after each restart.
             Pause(3, "the master leads again"),
         ]
     return steps

@@ -67,8 +67,8 @@ def filesystem_restart_steps(scene: Scene) -> list[Step]:
         *_start_word_count_steps(scene),
         faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the only master"),
         Pause(2, "the process is gone"),
-        wait_steps.wait_for_leader(scene, scene.leader),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_leader_wait(scene, scene.leader),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         *_finish_word_count_steps(scene),
     ]
 
@@ -86,8 +86,8 @@ def filesystem_stop_steps(scene: Scene) -> list[Step]:
         down,
         Pause(5, "there is no master"),
         faults.build_rollback_step(down, "the master is started by start-master.sh"),
-        wait_steps.wait_for_leader(scene, scene.leader),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_leader_wait(scene, scene.leader),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         *_finish_word_count_steps(scene),
     ]
 
@@ -102,8 +102,8 @@ def move_master_to_other_host_steps(scene: Scene) -> list[Step]:
         replace(down, after_s=MOVED_FOR_S),
         Pause(3, "there is no master"),
         Site(MOVED, AS_IT_WAS, "run site.yml to move the master to the other host"),
-        wait_steps.wait_for_leader(scene, str(scene.settings["moved_to"])),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_leader_wait(scene, str(scene.settings["moved_to"])),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         *_finish_word_count_steps(scene),
     ]
 
@@ -113,4 +113,4 @@ def kill_without_recovery_steps(scene: Scene) -> list[Step]:
     down = faults.build_kill_and_keep_down_fault(
         scene, faults.MASTER, scene.leader, what="SIGKILL of the only master, which systemd does not start again"
     )
-    return [down, wait_steps.wait_until_leaderless(5), Pause(DEAD_S, "there is no master; applications keep running")]
+    return [down, wait_steps.build_no_leader_wait(5), Pause(DEAD_S, "there is no master; applications keep running")]

@@ -49,7 +49,7 @@ class Seen:
     last_alive_s: float = 0.0
     known_servers: set[str] = field(default_factory=set)
 
-    def apply_observer_lines(self, lines: Iterable[str]) -> None:
+    def record_latest_polls(self, lines: Iterable[str]) -> None:
         """Update the latest states from the lines that the polling process recorded. Lines that are not poll results are ignored."""
         for entry in parse_json_objects(lines):
             name, kind, began, end = (entry.get(key) for key in ("name", "kind", "begin", "end"))

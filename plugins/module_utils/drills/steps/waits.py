@@ -15,7 +15,7 @@ def recovery_timeout_s(scene: Scene) -> float:
     return float(scene.settings.get("recover_s", 180))
 
 
-def wait_for_other_leader(scene: Scene, not_host: str = "") -> Wait:
+def build_other_leader_wait(scene: Scene, not_host: str = "") -> Wait:
     """Wait until a master other than `not_host` leads. The default for `not_host` is the original leader.
 
     Some drills keep the old leader down until this wait ends. The timeout is short so that a failed takeover does not cause a long outage.
@@ -25,36 +25,36 @@ def wait_for_other_leader(scene: Scene, not_host: str = "") -> Wait:
     )
 
 
-def wait_for_leader(scene: Scene, host: str = "") -> Wait:
+def build_leader_wait(scene: Scene, host: str = "") -> Wait:
     """Wait until `host` leads, or any master if `host` is empty."""
     return Wait("leads", recovery_timeout_s(scene), {"host": host} if host else {})
 
 
-def wait_for_standby(host: str, must: bool = False) -> Wait:
+def build_standby_wait(host: str, must: bool = False) -> Wait:
     """Wait until the master on `host` reports STANDBY."""
     return Wait("status", START_S, {"host": host, "status": "STANDBY"}, must)
 
 
-def wait_for_worker_count(scene: Scene, count: int, timeout_s: float = 0.0) -> Wait:
+def build_worker_count_wait(scene: Scene, count: int, timeout_s: float = 0.0) -> Wait:
     """Wait until the leader lists exactly `count` ALIVE workers."""
     return Wait("workers", timeout_s or recovery_timeout_s(scene), {"count": count})
 
 
-def wait_for_zookeeper_servers(count: int) -> Wait:
+def build_zookeeper_serving_wait(count: int) -> Wait:
     """Wait until exactly `count` ZooKeeper servers are serving."""
     return Wait("servers", START_S, {"serving": count})
 
 
-def wait_until_leaderless(seconds: float) -> Wait:
+def build_no_leader_wait(seconds: float) -> Wait:
     """Wait until no master has reported ALIVE for `seconds`."""
     return Wait("nobody", seconds + 60, {"s": seconds})
 
 
-def wait_until_executors_moved(scene: Scene, host: str) -> Wait:
+def build_executor_move_wait(scene: Scene, host: str) -> Wait:
     """Wait until all executors of the test application run on hosts other than `host`."""
     return Wait("moved", START_S, {"places": list(dict.fromkeys([host, scene.spark_address_of_host(host)]))})
 
 
-def wait_for_jobs_or_submissions(part: str, count: int, timeout_s: float = 60.0) -> Wait:
+def build_job_or_submission_wait(part: str, count: int, timeout_s: float = 60.0) -> Wait:
     """Wait for `count` more completed jobs or acknowledged submissions. `part` is "jobs" or "submissions"."""
     return Wait(part, timeout_s, {"more": count})

@@ -33,15 +33,15 @@ def _loss_detection_timeout_s(scene: Scene) -> float:
 
 
 def _wait_for_all_workers_steps(scene: Scene) -> list[Step]:
-    return [wait_steps.wait_for_worker_count(scene, len(scene.workers)), Pause(3, "all workers are running")]
+    return [wait_steps.build_worker_count_wait(scene, len(scene.workers)), Pause(3, "all workers are running")]
 
 
 def _worker_outage_steps(scene: Scene, fault: Fault, undone: str) -> list[Step]:
     """Keep a worker down until the leader detects the loss and the executors have moved, then roll back the fault."""
     return [
         fault,
-        wait_steps.wait_for_worker_count(scene, len(scene.workers) - 1, _loss_detection_timeout_s(scene)),
-        wait_steps.wait_until_executors_moved(scene, choose_target_worker(scene)),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers) - 1, _loss_detection_timeout_s(scene)),
+        wait_steps.build_executor_move_wait(scene, choose_target_worker(scene)),
         Pause(3, "the lost work runs on other workers"),
         faults.build_rollback_step(fault, undone),
         *_wait_for_all_workers_steps(scene),
@@ -95,10 +95,10 @@ def leader_and_worker_loss_steps(scene: Scene) -> list[Step]:
         silent,
         faults.build_kill_fault(scene, faults.MASTER, scene.leader, "SIGKILL of the leading master"),
         down,
-        wait_steps.wait_for_other_leader(scene),
-        wait_steps.wait_for_standby(scene.leader),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers) - 1, _loss_detection_timeout_s(scene)),
-        wait_steps.wait_until_executors_moved(scene, host),
+        wait_steps.build_other_leader_wait(scene),
+        wait_steps.build_standby_wait(scene.leader),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers) - 1, _loss_detection_timeout_s(scene)),
+        wait_steps.build_executor_move_wait(scene, host),
         faults.build_rollback_step(silent, "SIGCONT"),
         faults.build_rollback_step(down, "the worker is started"),
         *_wait_for_all_workers_steps(scene),
@@ -114,12 +114,12 @@ def kill_all_but_standby_steps(scene: Scene) -> list[Step]:
     return [
         leader,
         *down,
-        wait_steps.wait_for_other_leader(scene),
+        wait_steps.build_other_leader_wait(scene),
         Pause(10, "the leader has no workers"),
         *(faults.build_rollback_step(one, "the worker is started") for one in down),
-        wait_steps.wait_for_worker_count(scene, len(scene.workers)),
+        wait_steps.build_worker_count_wait(scene, len(scene.workers)),
         faults.build_rollback_step(leader, "the old leader is started"),
-        wait_steps.wait_for_standby(scene.leader),
+        wait_steps.build_standby_wait(scene.leader),
         Pause(3, "the cluster has recovered"),
     ]
 
@@ -127,12 +127,12 @@ def kill_all_but_standby_steps(scene: Scene) -> list[Step]:
 # --- Setup steps, and the hosts on which each fault kills executors ---
 
 
-def move_leaders_off_target_host(scene: Scene) -> list[Step]:
+def leaders_off_target_host_steps(scene: Scene) -> list[Step]:
     """Return steps that move the Spark leader and the ZooKeeper leader off the target worker's host."""
     host = choose_target_worker(scene)
     if host == scene.leader:
-        return [*steps_before.move_leadership(scene, scene.standbys[0])]
-    return [*steps_before.move_zookeeper_leader_off_host(scene, host)]
+        return [*steps_before.leader_move_steps(scene, scene.standbys[0])]
+    return [*steps_before.zookeeper_leader_off_host_steps(scene, host)]
 
 
 def target_worker_hosts(scene: Scene) -> tuple[str, ...]:

@@ -36,12 +36,12 @@ def select_id(account: AccountId, configured: int, existing: Collection[int]) ->
     return min(existing) if len(set(existing)) == 1 else 0
 
 
-def id_owner_query(account: AccountId, number: int) -> str:
+def id_owner_lookup_command(account: AccountId, number: int) -> str:
     """Return the command that prints the entry of the user or group with an id."""
     return shlex.join(["getent", "passwd" if account.kind == "user" else "group", str(number)])
 
 
 def parse_id_owner(output: str, number: int) -> str:
-    """Return the name of the account in the output of `id_owner_query`, or an empty string if the id is free."""
+    """Return the name of the account in the output of `id_owner_lookup_command`, or an empty string if the id is free."""
     entries = [line.strip().split(":") for line in output.splitlines()]
     return next((entry[0] for entry in entries if entry[2:3] == [str(number)]), "")

@@ -62,7 +62,7 @@ def account_creation_commands(host: Host, account: Account, retired: Collection[
     return commands
 
 
-def account_lock_commands(host: Host, retired: Collection[int]) -> list[Command]:
+def removed_user_lock_commands(host: Host, retired: Collection[int]) -> list[Command]:
     """Return the commands that disable the created accounts of removed users, because a job can install an ssh key in its home."""
     users = [user for user in map(host.user, retired) if user and user.pw_gecos == COMMENT and user.pw_shell != NO_LOGIN]
     return [["usermod", "--expiredate", "1", "--shell", NO_LOGIN, user.pw_name] for user in users]

@@ -53,14 +53,14 @@ def plan_steps(known: Sequence[Mapping[str, str]], requested: str, substitute: s
     return [Step(sent, accepted), Step(newest, accepted), Step(newest)]
 
 
-def describe_stage_blockers(reports: Mapping[str, Mapping[str, Any] | None], version: int, stage: Stage) -> list[str]:
+def describe_rotation_blockers(reports: Mapping[str, Mapping[str, Any] | None], version: int, stage: Stage) -> list[str]:
     """Return the reasons why the connected daemons have not all reached a stage for the secret with this version.
 
     `reports` has the rotation report of each master that responded, by endpoint. The report is None if the response was an error.
     """
     current = [report for report in reports.values() if report is not None]
     leader = next((report for report in current if report["leads"]), None)
-    masters = [endpoint for endpoint, report in reports.items() if not _has_reached_stage(report, version, stage)]
+    masters = [endpoint for endpoint, report in reports.items() if not _has_reached_rotation_stage(report, version, stage)]
     reasons = [f"the master at {endpoint} does not {VERBS[stage]}" for endpoint in masters]
     if leader is None:
         return reasons or ["no master is the leader"]
@@ -74,7 +74,7 @@ def describe_stage_blockers(reports: Mapping[str, Mapping[str, Any] | None], ver
     return reasons
 
 
-def _has_reached_stage(report: Mapping[str, Any] | None, version: int, stage: Stage) -> bool:
+def _has_reached_rotation_stage(report: Mapping[str, Any] | None, version: int, stage: Stage) -> bool:
     if report is None:
         return False
     # A master that missed an earlier rotation is outside the election, so this rotation cannot harm it.

@@ -41,7 +41,7 @@ class Unlisted:
     record: str | None
 
 
-def accounts_query(wanted: Accounts) -> str:
+def accounts_lookup_command(wanted: Accounts) -> str:
     """Return the command whose output `plan_account_steps` and `find_unlisted_members` read."""
     master = [wanted.master, str(wanted.master_id)] if wanted.master else []
     users, groups = [wanted.spark_user, *wanted.submit_users, *master], [wanted.submit_group, *master]
@@ -50,7 +50,7 @@ def accounts_query(wanted: Accounts) -> str:
 
 
 def find_unlisted_members(output: str, wanted: Accounts, master_user: str) -> Unlisted:
-    """Return the members that spark_submit_users does not list, given the output of `accounts_query`.
+    """Return the members that spark_submit_users does not list, given the output of `accounts_lookup_command`.
 
     A former master also has `master_user`.
     """
@@ -67,7 +67,7 @@ def find_unlisted_members(output: str, wanted: Accounts, master_user: str) -> Un
 
 
 def plan_account_steps(output: str, wanted: Accounts) -> Steps:
-    """Return the steps that a host needs, given the output of `accounts_query`. Raises ValueError if another account is in the way."""
+    """Return the steps that a host needs, given the output of `accounts_lookup_command`. Raises ValueError for a conflicting account."""
     entries = [line.strip().split(":") for line in output.splitlines()]
     users = {entry[0]: entry for entry in entries if len(entry) == 7}
     groups = {entry[0]: entry for entry in entries if len(entry) == 4}
@@ -76,8 +76,8 @@ def plan_account_steps(output: str, wanted: Accounts) -> Steps:
             raise ValueError(
                 f"spark_master_user ({wanted.master}) must differ from spark_user and spark_submit_group. Choose another name."
             )
-        _validate_master_id("user", {name: entry[2] for name, entry in users.items()}, wanted)
-        _validate_master_id("group", {name: entry[2] for name, entry in groups.items()}, wanted)
+        _validate_master_uid_or_gid("user", {name: entry[2] for name, entry in users.items()}, wanted)
+        _validate_master_uid_or_gid("group", {name: entry[2] for name, entry in groups.items()}, wanted)
     group = groups.get(wanted.submit_group)
 
     def is_submit_group_member(name: str) -> bool:
@@ -94,7 +94,7 @@ def plan_account_steps(output: str, wanted: Accounts) -> Steps:
     )
 
 
-def _validate_master_id(kind: str, ids: dict[str, str], wanted: Accounts) -> None:
+def _validate_master_uid_or_gid(kind: str, ids: dict[str, str], wanted: Accounts) -> None:
     number = str(wanted.master_id)
     if others := [name for name, found in ids.items() if found == number and name != wanted.master]:
         raise ValueError(

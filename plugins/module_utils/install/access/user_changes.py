@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ow
 LISTED = 50
 
 
-def require_all_masters(before: Sequence[str], after: str, absent: Sequence[str]) -> None:
+def require_all_masters_for_change(before: Sequence[str], after: str, absent: Sequence[str]) -> None:
     """Raise ValueError if the users change while the masters in `absent` are not in the run."""
     if absent and any(set(text.split()) != set(after.split()) for text in before or [""]):
         raise ValueError(
@@ -49,7 +49,7 @@ def describe_removal_of_all_users(before: Sequence[str], after: str) -> str:
     return ""
 
 
-def connect_token_warning(before: Sequence[str], after: str) -> str:
+def unrevoked_connect_token_warning(before: Sequence[str], after: str) -> str:
     """Return a warning if a user loses the grant `connect` or a secret while the Connect token, which all clients share, stays valid."""
     new = users_file.parse_users_file(after).users
     for old in (users_file.parse_users_file(text).users for text in set(before)):
@@ -63,7 +63,7 @@ def connect_token_warning(before: Sequence[str], after: str) -> str:
     return ""
 
 
-def describe_lost_work(names: set[str], pages: Sequence[Mapping[str, Any]]) -> str:
+def describe_revoked_users_work(names: set[str], pages: Sequence[Mapping[str, Any]]) -> str:
     """Describe the work of the named users, or return an empty string if they have none. `pages` has each master's preflight probe."""
     leaders = [page for page in pages if page and page["status"] == "ALIVE"]
     if names and not leaders:

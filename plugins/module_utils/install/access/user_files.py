@@ -19,12 +19,12 @@ Variables = Mapping[str, Any]
 _DAEMONS = ("spark_user", "spark_group", "spark_master_user", "zookeeper_user")
 
 
-def base_module_arguments(variables: Variables) -> dict[str, Any]:
+def module_arguments_without_users(variables: Variables) -> dict[str, Any]:
     """Return the arguments for a host without users."""
     return {"directory": variables["cluster_users_dir"], "group": variables["spark_jobs_group"], "spark_user": variables["spark_user"]}
 
 
-def build_module_arguments(variables: Variables, defaults: str = "", connect: str = "") -> dict[str, Any]:
+def module_arguments_with_users(variables: Variables, defaults: str = "", connect: str = "") -> dict[str, Any]:
     """Return the arguments for a host with separate users, given the texts of its spark-defaults.conf and of connect.env."""
     chosen = variables["__sparkd_secrets"]
     registry = Registry.parse(chosen["registry"])
@@ -42,7 +42,7 @@ def build_module_arguments(variables: Variables, defaults: str = "", connect: st
                 "token": f"{web_logins.sign_user_token(chosen['rest'], user, revoked)}\n",
                 "connect.env": connect if CONNECT in user.grants else "",
             }
-    return base_module_arguments(variables) | {
+    return module_arguments_without_users(variables) | {
         "accounts": accounts,
         "retired": [first + number for number in sorted(registry.retired)],
         "required": variables["cluster_is_worker"],

@@ -117,7 +117,7 @@ def verify_file(path: Path, expected: Checksum, origin: str) -> None:
         )
 
 
-def split_login(url: str) -> tuple[str, tuple[str, str] | None]:
+def split_url_credentials(url: str) -> tuple[str, tuple[str, str] | None]:
     """Return the URL without its login, and the decoded (user, password) if it has a login.
 
     Raises ArtifactError if the host or port is invalid, which an unescaped character in the password can cause.
@@ -135,7 +135,7 @@ def url_file_name(url: str) -> str:
     return url.strip().rpartition("/")[2] if "?" not in url else strip_url_secrets(url).rpartition("/")[2]
 
 
-def redact_logins(text: str) -> str:
+def redact_url_credentials(text: str) -> str:
     """Hide the login and the query string of each URL in another program's output."""
     redacted: str = redact_urls(re.sub(r"://[^\s?]*@", "://***@", text), "***")
     return redacted
@@ -184,17 +184,17 @@ def open_url(url: str, timeout: float) -> http.client.HTTPResponse:
     """
     for delay_s in RETRY_DELAYS_S:
         try:
-            return _open_once(url, timeout)
+            return _open_url_without_retry(url, timeout)
         except urllib.error.HTTPError as error:
             if error.code not in _BUSY:
                 raise
             error.close()
         time.sleep(delay_s)
-    return _open_once(url, timeout)
+    return _open_url_without_retry(url, timeout)
 
 
-def _open_once(url: str, timeout: float) -> http.client.HTTPResponse:
-    address, login = split_login(url)
+def _open_url_without_retry(url: str, timeout: float) -> http.client.HTTPResponse:
+    address, login = split_url_credentials(url)
     if not address.lower().startswith(("http://", "https://", "file:")):
         raise ArtifactError(f"'{strip_url_secrets(url)}' is not an http, https or file URL.")
     try:
@@ -213,7 +213,7 @@ def describe_transfer_error(error: Exception) -> str:
     """Return a short reason for a failed transfer."""
     if isinstance(error, urllib.error.HTTPError):
         hint = " (check the login in the URL: https://USER:PASSWORD@HOST/...)" if error.code in (401, 403) else ""
-        return f"HTTP {error.code} {redact_logins(str(error.reason))}{hint}"
+        return f"HTTP {error.code} {redact_url_credentials(str(error.reason))}{hint}"
     if isinstance(error, urllib.error.URLError):
         return str(error.reason)
     return str(error) or type(error).__name__
@@ -251,7 +251,9 @@ def fetch_origin_checksum(urls: Sequence[str], suffix: str = ".sha512", timeout:
     """
     name = url_file_name(urls[0])
     address, separator, query = urls[-1].partition("?")
-    split_login(urls[-1])  # Raise an error for a malformed user:password in the URL now, before the checksum suffix is added to it.
+    split_url_credentials(
+        urls[-1]
+    )  # Raise an error for a malformed user:password in the URL now, before the checksum suffix is added to it.
     try:
         text, _ = fetch_text([f"{address}{suffix}{separator}{query}"], timeout)
     except ArtifactError as error:

@@ -67,7 +67,9 @@ def fetch_controller_wheels(target: Target, cache: Path) -> list[Path]:
     with artifacts.cache_lock(house, "controller"):
         paths = [house / name for name in json.loads(listing.read_text(encoding="utf-8") or "[]")] if listing.exists() else []
         if not paths or not all(map(artifacts.read_valid_cache_record, paths)):
-            paths = wheels.download(f"Ansible for {target} (bundle_controller_platforms)", requirements, target.pip_options(), house)
+            paths = wheels.download_requirements(
+                f"Ansible for {target} (bundle_controller_platforms)", requirements, target.pip_options(), house
+            )
             for path in paths:
                 artifacts.write_cache_record(path, artifacts.file_digest(path), {})
             atomic_files.write(listing, json.dumps([path.name for path in paths]).encode(), durable=True)
@@ -141,7 +143,7 @@ class BundleWriter:
         earlier = self.directory / python_lock.BUNDLED
         previous = earlier.read_text(encoding="utf-8") if earlier.is_file() else ""
         has_new_target = not all((self.directory / f"wheels/{target}").is_dir() for target in hosts)
-        lock = python_lock.resolve_lock(requirements, hosts, previous, has_new_target=has_new_target)
+        lock = python_lock.resolve_requirements_lock(requirements, hosts, previous, has_new_target=has_new_target)
         self.add_text_file(python_lock.BUNDLED, lock)
         for target in hosts:
             for path in python_lock.fetch_locked_wheels(lock, target, cache):

@@ -78,7 +78,7 @@ def resolve_connector_lock(variables: connectors.Variables, previous: connectors
         wanted = connectors.connectors_for_version(variables, version)
         if not wanted:
             continue
-        part = _find_version_lock(earlier_locks, version, wanted)
+        part = _find_lock_for_spark_version(earlier_locks, version, wanted)
         if part is None:
             if offline:
                 raise offline.missing_software_error(f"the connectors {', '.join(wanted)} for Spark {version}")
@@ -94,14 +94,14 @@ def locked_jars(lock: connectors.Lock, repositories: Sequence[str]) -> Iterator[
         for path, sha256 in part["jars"].items():
             name = (
                 native_engine.JAR_NAME
-                if is_native_engine(part, path)
+                if is_native_engine_jar(part, path)
                 else f"{_module_from_jar_path(path).group}@{artifacts.url_file_name(path)}"
             )
             urls = [f"{repository}/{path}" for repository in connectors.repository_urls(repositories, part["central"])]
             yield spark_extras.Jar(name, urls[0], artifacts.Checksum("sha256", sha256), (version,), tuple(urls[1:]))
 
 
-def is_native_engine(part: Mapping[str, Any], path: str) -> bool:
+def is_native_engine_jar(part: Mapping[str, Any], path: str) -> bool:
     """Return whether a jar in a Spark version's part of the lock belongs to the connector comet."""
     return native_engine.CONNECTOR in part["connectors"] and _module_from_jar_path(path).name.startswith(_COMET_MODULE)
 
@@ -135,7 +135,7 @@ def read_maven_central_url(ivy_jar: Path) -> str:
     return match[0].decode()
 
 
-def _find_version_lock(locks: Sequence[connectors.Lock], version: str, wanted: Sequence[str]) -> dict[str, Any] | None:
+def _find_lock_for_spark_version(locks: Sequence[connectors.Lock], version: str, wanted: Sequence[str]) -> dict[str, Any] | None:
     """Return a Spark version's part of the first lock that has the wanted connectors."""
     for lock in locks:
         if version in lock and lock[version]["connectors"] == wanted:
@@ -203,7 +203,7 @@ def _connector_dependencies(wanted: Sequence[str], spark: _Spark) -> list[_Depen
     coordinates = [entry for entry in wanted if ":" in entry]
     dependencies = {}
     for entry in (*names, *coordinates):
-        for text in connectors.release_coordinates(entry, spark.version).format(**placeholders).split():
+        for text in connectors.maven_coordinates_template(entry, spark.version).format(**placeholders).split():
             dependency = _parse_coordinates(text)
             dependencies[dependency.module, dependency.classifier] = dependency
     return list(dependencies.values())

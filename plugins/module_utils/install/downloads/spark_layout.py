@@ -68,7 +68,7 @@ def verified_cache_key_prefix(version: str) -> str:
     return f"layout {LAYOUT}, {version} sha256:"
 
 
-def has_verified_package(cache: Path, version: str) -> bool:
+def has_verified_spark_in_cache(cache: Path, version: str) -> bool:
     """Return whether the controller's cache has a verified package of this version, which can be reused without a checksum."""
     try:
         found = read_valid_cache_record(cache / f"spark-{version}.tar")
@@ -101,7 +101,7 @@ def path_in_spark_home(name: str) -> str | None:
     return None if rest[0] == "conf" else "/".join(rest)
 
 
-def check_version(top: str, version: str) -> None:
+def require_distribution_version(top: str, version: str) -> None:
     """Raise ArtifactError if the name of the distribution's top directory does not match the version."""
     if not re.fullmatch(rf"(pyspark-{re.escape(version)}|spark-{re.escape(version)}-bin-.*|spark-{re.escape(version)})", top):
         raise ArtifactError(
@@ -159,7 +159,7 @@ def repack_distribution(source: Path, dest: Path, version: str, origin: str) -> 
             newest = 0.0
             for member in reader:
                 if not checked:
-                    check_version(member.name.split("/")[0], version)
+                    require_distribution_version(member.name.split("/")[0], version)
                     checked = True
                 target = path_in_spark_home(member.name)
                 if target is None or not (member.isfile() or member.issym() or member.islnk()):

@@ -21,7 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
     cache_lock,
     file_digest,
     read_valid_cache_record,
-    redact_logins,
+    redact_url_credentials,
     write_cache_record,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (
@@ -38,7 +38,7 @@ BUILD_FOLDER = "wheels/build"
 
 def summarize_pip_error(output: str) -> str:
     """Return the lines of pip's output that explain a failure, without logins."""
-    lines = [line.strip() for line in redact_logins(output).splitlines() if line.strip() and not line.startswith("[notice]")]
+    lines = [line.strip() for line in redact_url_credentials(output).splitlines() if line.strip() and not line.startswith("[notice]")]
     retries = [line for line in lines if "Retrying" in line]
     causes = [line for line in lines if line not in retries and not re.match(r"note: |hint: |WARNING: Location ", line)]
     return " | ".join(line.removeprefix("ERROR: ") for line in [*retries[-1:], *causes[-12:]])
@@ -61,7 +61,7 @@ def run_pip(
         raise ArtifactError(f"pip could not {what}: {reason.rstrip('.')}. {fix}")
 
 
-def download(
+def download_requirements(
     what: str,
     requirements: str,
     options: Sequence[str],
@@ -93,7 +93,7 @@ def fetch_pinned_wheel(name: str, sha256: str, cache: Path, bundle: str = "") ->
             return path
         package, version = name.split("-")[:2]
         options = ["--no-deps", "--only-binary=:all:", "--require-hashes"]
-        return download(name, f"{package}=={version} --hash=sha256:{sha256}", options, path.parent)[0]
+        return download_requirements(name, f"{package}=={version} --hash=sha256:{sha256}", options, path.parent)[0]
 
 
 def fetch_target_wheels(target: Target, lock: str, cache: Path, bundle: str = "", what: str = "sparkd's wheels") -> list[Path]:
@@ -119,7 +119,7 @@ def fetch_target_wheels(target: Target, lock: str, cache: Path, bundle: str = ""
                 source.copy_bundle_file(offered[digest], cache / offered[digest])
         else:
             options = ["--no-deps", "--require-hashes", f"--find-links={house}", *target.pip_options()]
-            download(f"{what} for {target} into {house}", lock, options, house)
+            download_requirements(f"{what} for {target} into {house}", lock, options, house)
         found = cached_wheel_digests()
         verify_pinned_wheels(target, pins, found)
     return [house / name for name in found]
@@ -139,12 +139,12 @@ def fetch_setuptools_wheel(cache: Path, bundle: str = "") -> Path:
                 raise source.missing_software_error("setuptools, which builds sparkd")
             source.copy_bundle_file(names[0], path := cache / names[0])
         else:
-            path = download(f"{SETUPTOOLS} for the build", SETUPTOOLS, ["--no-deps", "--only-binary=:all:"], house)[0]
+            path = download_requirements(f"{SETUPTOOLS} for the build", SETUPTOOLS, ["--no-deps", "--only-binary=:all:"], house)[0]
         write_cache_record(path, file_digest(path), {})
         return path
 
 
-def prepare_build_environment(setuptools: Path, scratch: Path) -> dict[str, str]:
+def unpack_setuptools_for_build(setuptools: Path, scratch: Path) -> dict[str, str]:
     """Unpack setuptools into a directory, and return the environment variables for a pip command with --no-build-isolation.
 
     Build isolation is avoided for two reasons. An isolated build needs a package index. It also passes the index URL, including any

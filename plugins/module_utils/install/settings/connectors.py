@@ -48,7 +48,7 @@ def minor_version(version: str) -> str:
     return ".".join(version.split(".")[:2])
 
 
-def describe_version_mismatch(name: str, version: str, lines: Mapping[str, Mapping[str, Any]]) -> str:
+def describe_jar_version_mismatch(name: str, version: str, lines: Mapping[str, Mapping[str, Any]]) -> str:
     """Return why a jar's name or coordinates do not fit a Spark release, or an empty string. `lines` is cluster_spark_lines."""
     actual = {**lines.get(minor_version(version), {}), "spark": minor_version(version)}
     for subject, pattern in _BUILT_FOR.items():
@@ -57,7 +57,7 @@ def describe_version_mismatch(name: str, version: str, lines: Mapping[str, Mappi
     return ""
 
 
-def release_coordinates(entry: str, version: str) -> str:
+def maven_coordinates_template(entry: str, version: str) -> str:
     """Return an entry's coordinates with placeholders, or an empty string if it has no release for a Spark version."""
     releases = CONNECTORS[entry].releases if entry in CONNECTORS else {"": entry}
     fitting = (
@@ -87,7 +87,8 @@ def connectors_for_version(variables: Variables, version: str = "") -> list[str]
     return [
         entry
         for entry in found
-        if release_coordinates(entry, version) and not describe_version_mismatch(entry, version, variables["cluster_spark_lines"])
+        if maven_coordinates_template(entry, version)
+        and not describe_jar_version_mismatch(entry, version, variables["cluster_spark_lines"])
     ]
 
 
@@ -121,7 +122,7 @@ def s3_locations(variables: Variables) -> dict[str, bool]:
     return dict.fromkeys(given, False) | {url: True for url in own if url.startswith("s3a://")}
 
 
-def has_delta(variables: Variables) -> bool:
+def has_delta_lake(variables: Variables) -> bool:
     """Return whether a connector, an extra jar or a property gives jobs or Connect servers Delta Lake. The values may be invalid."""
     given = variables.get("spark_connectors")
     names = {str(entry).strip().lower() for entry in given} if isinstance(given, list | tuple) else set()
@@ -139,7 +140,7 @@ def s3_conditional_writes_mode(variables: Variables) -> str:
     """Return the option of host_verify that says whether the S3 server must support conditional writes."""
     if not uses_conditional_writes(variables):
         return "unused"
-    return "required" if has_delta(variables) else "optional"
+    return "required" if has_delta_lake(variables) else "optional"
 
 
 def s3_properties(variables: Variables, with_keys: bool = True) -> dict[str, Any]:

@@ -44,7 +44,7 @@ def variables_to_properties(variables: Mapping[str, Any], *names: str) -> dict[s
     return found
 
 
-def sparkd_options(variables: Mapping[str, Any], daemon: str) -> dict[str, str]:
+def non_default_sparkd_options(variables: Mapping[str, Any], daemon: str) -> dict[str, str]:
     """Return the keys of SPARKD_OPTIONS that a daemon reads. Default values are omitted, so that a new setting restarts no daemon."""
     names = [name for key, name in SPARKD_OPTIONS.items() if daemon in BY_NAME[key].roles and name in variables]
     return {key: value for key, value in variables_to_properties(variables, *names).items() if value and not _is_default_value(key, value)}

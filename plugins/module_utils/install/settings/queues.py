@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import non_default_sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.queues import (
     NAME,
@@ -29,7 +29,7 @@ def queue_options(
             options[f"{PREFIX}{name}.{setting}"] = str(value).strip() if flag is None else str(flag).lower()
     grace_s, delay_s = (seconds and round(seconds) for seconds in (grace_s, delay_s))
     more = {"spark_preemption_grace_s": grace_s, "spark_deadlock_prevention": deadlock_prevention, "spark_reservation_delay_s": delay_s}
-    return dict(sorted((options | sparkd_options(more, "master")).items()))
+    return dict(sorted((options | non_default_sparkd_options(more, "master")).items()))
 
 
 def validate_queues(queues: Mapping[str, Any]) -> list[tuple[str, Any, str]]:

@@ -54,7 +54,7 @@ def _keeps_shuffle_files(variables: Variables) -> bool:
 def _keeps_cached_blocks(variables: Variables) -> bool:
     # Only sparkd's executors migrate blocks safely (BlockMigration.java).
     runs_sparkd = variables.get("spark_daemons") == "sparkd"
-    return runs_sparkd and _keeps_shuffle_files(variables) and adaptive_defaults.keeps_cached_blocks(explicit_properties(variables))
+    return runs_sparkd and _keeps_shuffle_files(variables) and adaptive_defaults.migrates_cached_blocks(explicit_properties(variables))
 
 
 SHUFFLE_SERVICE = Condition("the shuffle service", _uses_shuffle_service)

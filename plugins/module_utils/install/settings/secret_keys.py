@@ -6,8 +6,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.
     SECRET_KEY,
     Secret,
     find_secrets,
-    is_harmless_value,
+    is_common_non_secret_value,
     is_secret,
 )
 
-__all__ = ["SECRET_KEY", "Secret", "find_secrets", "is_harmless_value", "is_secret"]
+__all__ = ["SECRET_KEY", "Secret", "find_secrets", "is_common_non_secret_value", "is_secret"]

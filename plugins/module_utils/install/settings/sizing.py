@@ -51,7 +51,7 @@ class Capacity(NamedTuple):
         """Return how many such processes fit."""
         return max(0, min(self.cores // process.cores, self.memory_mb // process.memory_mb))
 
-    def subtract_process(self, process: Capacity) -> Capacity:
+    def capacity_left_after_process(self, process: Capacity) -> Capacity:
         """Return the capacity that is left beside a process."""
         return Capacity(self.cores - process.cores, self.memory_mb - process.memory_mb)
 
@@ -94,7 +94,7 @@ def plan_default_sizes(workers: Sequence[Capacity], explicit: Mapping[str, str])
     kinds = Counter(workers)
     for driver in _candidate_driver_sizes(workers, explicit):
         executors = _candidate_executor_sizes(kinds, _occupied_capacity(driver, "driver", explicit), explicit)
-        best = max((_evaluate_sizes(kinds, driver, executor, explicit) for executor in executors), key=Plan.preference_sort_key)
+        best = max((_build_plan_for_sizes(kinds, driver, executor, explicit) for executor in executors), key=Plan.preference_sort_key)
         if best.fits:
             break
     return best
@@ -152,7 +152,7 @@ def _candidate_executor_sizes(kinds: Counter[Capacity], driver: Capacity, explic
     for cores in _candidate_executor_cores(explicit):
         smallest_mb = _occupied_capacity(_split_heap_and_overhead(Capacity(cores, 0), "executor", explicit), "executor", explicit).memory_mb
         amounts = set()
-        for worker in (*kinds, *(kind.subtract_process(driver) for kind in kinds)):
+        for worker in (*kinds, *(kind.capacity_left_after_process(driver) for kind in kinds)):
             executors = worker.count_fitting_processes(Capacity(cores, smallest_mb))
             amounts.add(worker.memory_mb // executors if executors else smallest_mb)
         for memory_mb in sorted(amounts):
@@ -189,7 +189,9 @@ def _occupied_capacity(size: ProcessSize, kind: str, explicit: Mapping[str, str]
     return Capacity(size.cores, memory_limits.process_memory_limit_mb(size.heap_mb, size.cores, amounts))
 
 
-def _evaluate_sizes(kinds: Counter[Capacity], driver_size: ProcessSize, executor_size: ProcessSize, explicit: Mapping[str, str]) -> Plan:
+def _build_plan_for_sizes(
+    kinds: Counter[Capacity], driver_size: ProcessSize, executor_size: ProcessSize, explicit: Mapping[str, str]
+) -> Plan:
     driver = _occupied_capacity(driver_size, "driver", explicit)
     executor = _occupied_capacity(executor_size, "executor", explicit)
     executors = _count_executors_with_driver(driver, executor, kinds)
@@ -220,7 +222,7 @@ def _survives_worker_loss(driver: Capacity, executor: Capacity, kinds: Counter[C
 def _count_executors_with_driver(driver: Capacity, executor: Capacity, kinds: Counter[Capacity]) -> int:
     """Return how many executors fit beside a driver that runs on the least favorable worker, or 0 if the driver does not fit."""
     displaced = [
-        kind.count_fitting_processes(executor) - kind.subtract_process(driver).count_fitting_processes(executor)
+        kind.count_fitting_processes(executor) - kind.capacity_left_after_process(driver).count_fitting_processes(executor)
         for kind in kinds
         if kind.count_fitting_processes(driver)
     ]

@@ -20,7 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import to_xmx_size
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import (
     keys_for_variables,
-    sparkd_options,
+    non_default_sparkd_options,
     variables_to_properties,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties, to_property_text
@@ -81,7 +81,7 @@ def worker_cores_and_memory(variables: Variables) -> tuple[int, str]:
     return cores or computed_cores, memory or f"{computed_mb}m"
 
 
-def host_loss_properties(variables: Variables) -> dict[str, str]:
+def host_loss_detection_properties(variables: Variables) -> dict[str, str]:
     """Return sparkd's settings for the loss of a host, without those that have no effect or that the user sets directly."""
     names = []
     if 0 < variables["spark_silence_timeout_s"] < variables["spark_worker_timeout_s"]:
@@ -199,7 +199,7 @@ def login_environment(variables: Variables) -> dict[str, str]:
     return {name: value for name, value in exported.items() if value}
 
 
-def rest_properties(variables: Variables) -> dict[str, Any]:
+def rest_server_properties(variables: Variables) -> dict[str, Any]:
     """Return the properties of the REST submission server. Raises ValueError if it would accept unauthenticated requests."""
     if not variables["spark_rest_enabled"]:
         return {"spark.master.rest.enabled": False}
@@ -249,7 +249,7 @@ def daemon_properties(variables: Variables) -> dict[str, Any]:
             "spark.sparkd.latchRecord": variables["cluster_sparkd_latch_record"],
             **variables_to_properties(variables, "spark_session_timeout_ms"),
             "spark.sparkd.zookeeper.secretFile": variables["cluster_sparkd_zookeeper_secret"],
-            **host_loss_properties(variables),
+            **host_loss_detection_properties(variables),
         }
     else:
         properties = {"log4j2.configurationFile": f"{variables['spark_conf_dir']}/log4j2-daemon.properties"}
@@ -270,7 +270,7 @@ def daemon_properties(variables: Variables) -> dict[str, Any]:
         properties |= variables_to_properties(variables, "spark_recovery_timeout_s")
     if is_secure(variables):
         properties |= spark_security.daemon_properties(variables)
-    return properties | rest_properties(variables) | flatten_properties(variables["spark_daemon_properties"])
+    return properties | rest_server_properties(variables) | flatten_properties(variables["spark_daemon_properties"])
 
 
 def _registration_retry_properties(variables: Variables) -> dict[str, int]:
@@ -310,7 +310,7 @@ def systemd_unit_properties(variables: Variables, daemon: str) -> dict[str, Any]
             options |= {"spark.shuffle.service.enabled": True, **variables_to_properties(variables, "spark_shuffle_port")}
     if uses_sparkd(variables):
         queues = queue_options(variables["spark_queues"]) if daemon == "master" else {}
-        options |= sorted((queues | sparkd_options(variables, daemon)).items())
+        options |= sorted((queues | non_default_sparkd_options(variables, daemon)).items())
     return options
 
 
@@ -356,7 +356,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
             properties["spark.shuffle.service.db.backend"] = "ROCKSDB"
     if is_secure(variables):
         properties |= spark_security.application_properties(variables)
-    properties |= python_packages.udf_properties(variables.get("spark_python_packages", ()))
+    properties |= python_packages.udf_arrow_properties(variables.get("spark_python_packages", ()))
     return dict(
         add_connector_properties(
             flatten_properties(properties | connectors.s3_properties(variables) | given), connectors.connectors_for_version(variables)

@@ -8,7 +8,11 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_harmless_value, is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import (
+    Secret,
+    is_common_non_secret_value,
+    is_secret,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
 
 _XML_PROPERTY = re.compile(r"<property\b[^>]*>.*?</property\s*>", re.DOTALL)
@@ -34,7 +38,7 @@ def add_redaction_pattern(properties: Mapping[str, str], others: Mapping[str, st
 def parse_secret_xml_properties(text: str) -> dict[str, str]:
     """Return the properties of a secret file in Hadoop's XML format. All values are secrets, except booleans, classes and small numbers."""
     found = dict(map(_parse_xml_property, _XML_PROPERTY.findall(text)))
-    return {name: Secret(value) for name, value in found.items() if name and not is_harmless_value(value)}
+    return {name: Secret(value) for name, value in found.items() if name and not is_common_non_secret_value(value)}
 
 
 def redact_shell_lines(lines: Sequence[str]) -> list[str]:

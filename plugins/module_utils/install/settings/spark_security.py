@@ -83,7 +83,7 @@ def port_properties(variables: Variables) -> dict[str, Any]:
     }
 
 
-def ui_properties(variables: Variables, key_store: str, trust_store: str) -> dict[str, Any]:
+def ui_tls_properties(variables: Variables, key_store: str, trust_store: str) -> dict[str, Any]:
     """Return the properties with which an application's UI accepts only the masters' client certificates."""
     password = variables["cluster_store_password"]
     tls = {
@@ -112,7 +112,7 @@ def application_properties(variables: Variables) -> dict[str, Any]:
     """Return the properties that a secure cluster adds to spark-defaults.conf."""
     separate = has_separate_users(variables)
     key_store = variables["cluster_application_key_store" if separate else "cluster_host_key_store"]
-    ui = ui_properties(variables, key_store, variables["cluster_web_trust_store"])
+    ui = ui_tls_properties(variables, key_store, variables["cluster_web_trust_store"])
     properties = job_properties(variables, variables["__sparkd_secrets"]["spark"], ui, separate)
     if separate:
         # spark-env.sh adds each user's own secret. Without a secret, a driver fails before it opens a port.
@@ -136,7 +136,7 @@ def daemon_properties(variables: Variables) -> dict[str, Any]:
     }
 
 
-def master_properties(variables: Variables) -> dict[str, Any]:
+def master_property_overrides(variables: Variables) -> dict[str, Any]:
     """Return the daemon properties for which a master has another value than the worker on the same host."""
     return {
         "spark.sparkd.secretFile": variables["cluster_master_secret"],

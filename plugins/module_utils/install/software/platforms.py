@@ -127,7 +127,7 @@ def select_platform(distribution: str, version: str, machine: str, managers: Seq
     return Platform(row.name, row.manager, row.pythons, tuple(javas), row.label, row.evidence)
 
 
-def package_name(name: str, manager: str) -> str:
+def translate_debian_package_name(name: str, manager: str) -> str:
     """Return a package manager's name for a Debian package."""
     return PROGRAMS[name][1].get(manager, name) if name in PROGRAMS else name
 
@@ -197,7 +197,7 @@ def install_command(manager: str, names: Sequence[str], cache_valid_s: int, lock
     packages = shlex.join(names)
     # dnf and zypper fail on a conflict, but they remove a package that a new package obsoletes. Neither has an option like --no-remove.
     if manager == "dnf":
-        # Without -q, dnf reports the repositories that it has skipped, which `is_unknown_package` needs.
+        # Without -q, dnf reports the repositories that it has skipped, which `is_unknown_package_error` needs.
         return f"{preamble}{_DNF_INSTALL}dnf_install {packages}"
     if manager == "zypper":
         install = "zypper --quiet --non-interactive install --no-recommends"
@@ -209,7 +209,7 @@ def install_command(manager: str, names: Sequence[str], cache_valid_s: int, lock
     return f"{preamble}{current} && {install} || {{ apt_get update; {install}; }}"
 
 
-def is_openssh_excluded(output: str) -> bool:
+def is_openssh_upgrade_blocked(output: str) -> bool:
     """Return whether `install_command` failed because dnf's configuration prevents the necessary upgrade of OpenSSH."""
     return "filtered out by exclude filtering for argument: openssh" in output
 
@@ -252,7 +252,7 @@ _UNREAD_REPOSITORY = (
 )
 
 
-def is_unknown_package(output: str) -> bool:
+def is_unknown_package_error(output: str) -> bool:
     """Return whether a failed `install_command` has read all repositories, and none of them has the package."""
 
     def reports_unknown_package(text: str) -> bool:

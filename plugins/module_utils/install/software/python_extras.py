@@ -116,7 +116,7 @@ def versions_with_environment(environment: str, probes: Iterable[Probe]) -> list
     return result
 
 
-def merge_environments(probe: Probe, listed: Iterable[str]) -> Probe:
+def probe_with_extra_environments(probe: Probe, listed: Iterable[str]) -> Probe:
     """Return a host's probe with the environments and processes of the listed versions, because all versions keep the same environments."""
     installed = dict(probe["installed"])
     users = list(probe["users"])

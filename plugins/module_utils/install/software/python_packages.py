@@ -73,7 +73,7 @@ exec "$python" "$@"
 """
 
 
-def udf_properties(requirements: Iterable[str]) -> dict[str, bool]:
+def udf_arrow_properties(requirements: Iterable[str]) -> dict[str, bool]:
     """Return the Spark properties that let a plain UDF run on workers that have these requirements.
 
     Recent versions of PySpark use Arrow for a plain UDF if the client has pandas and pyarrow, even if the workers do not.
@@ -89,7 +89,7 @@ def needs_setuptools(python: str, spark_versions: Iterable[object]) -> bool:
     return has_spark_3_5 and spark_supports_python("3.5", python) and parse_version(python) >= (3, 12)
 
 
-def find_needed_environments(probes: Mapping[str, Probe], old: Collection[str], services: Collection[str]) -> dict[str, str]:
+def find_old_environments_in_use(probes: Mapping[str, Probe], old: Collection[str], services: Collection[str]) -> dict[str, str]:
     """Return the old environments that an application may still need, each with the reason.
 
     `services` are the names of applications whose driver is known to run on one of the probed hosts.

@@ -87,9 +87,9 @@ def restrict_to_version(wanted: Request, kind: str, version: str) -> Request:
     return {**wanted, kind: [version]} if version else wanted
 
 
-def plan_runtime(kind: str, survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
+def plan_runtime_installation(kind: str, survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
     """Return the plan for "python" or "java"."""
-    return plan_python_runtime(survey, wanted, interpreter) if kind == "python" else plan_java_runtime(survey, wanted)
+    return plan_python_installation(survey, wanted, interpreter) if kind == "python" else plan_java_installation(survey, wanted)
 
 
 def planned_version(kind: str, survey: Survey, plan: Plan) -> str:
@@ -99,7 +99,7 @@ def planned_version(kind: str, survey: Survey, plan: Plan) -> str:
     return str(survey["pythons"][plan.found][0] if kind == "python" else survey["javas"][plan.found])
 
 
-def plan_python_runtime(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
+def plan_python_installation(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
     """Return the plan for Python. ``interpreter`` is the user's ansible_python_interpreter, which is the last candidate."""
     pythons = survey["pythons"]
     # Ignore the user's interpreter if it is in a home directory, because the systemd units cannot read home directories. Also ignore it
@@ -137,7 +137,7 @@ def _archive_directory(name: str, wanted: Request, checksum: str) -> str:
     return f"{wanted['root']}/{name}-{digest[:12]}" if digest else ""
 
 
-def find_module_interpreter(survey: Survey, interpreter: str = "") -> str:
+def find_python_for_ansible_modules(survey: Survey, interpreter: str = "") -> str:
     """Return an interpreter that can run the modules, or an empty string."""
     pythons = survey["pythons"]
     return next((path for path in (interpreter, *pythons) if version_tuple(pythons.get(path, [""])[0]) >= MIN_MODULE_PYTHON), "")
@@ -148,7 +148,7 @@ def version_tuple(version: str) -> tuple[int, ...]:
     return parse_version(version)[:2]
 
 
-def plan_java_runtime(survey: Survey, wanted: Request) -> Plan:
+def plan_java_installation(survey: Survey, wanted: Request) -> Plan:
     """Return the plan for Java."""
     usable = [home for home, major in survey["javas"].items() if major in wanted["java"] and not home.startswith(("/home/", "/root/"))]
     packages = [package for package in surveys.host_platform(survey).javas if package.version in wanted["java"]]

@@ -24,7 +24,7 @@ def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> Lay
     def read_host_file(path: str) -> str:
         return str(untrusted_files.read_text_or_empty(root / path.lstrip("/")))
 
-    def read_host_names(path: str, pattern: str) -> str:
+    def read_host_names_from_file(path: str, pattern: str) -> str:
         found = re.search(pattern, read_host_file(path))
         return " ".join(re.findall(r"([\w.-]+):\d+", found[1])) if found else ""
 
@@ -33,7 +33,7 @@ def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> Lay
     own = addresses.get(request["host"].lower(), "")
     result: LayoutFacts = {
         "address": own,
-        "bindable": [name for name, address in addresses.items() if address == own and network_probe.can_bind(name)],
+        "bindable": [name for name, address in addresses.items() if address == own and network_probe.is_own_non_loopback_address(name)],
         "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
         "network_test": read_host_file(network_probe.RECORD).strip(),
         "defaults_record": read_host_file(f"{conf}/{DEFAULTS_RECORD}"),
@@ -44,11 +44,11 @@ def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> Lay
         result["capacities"] = read_host_file(f"{conf}/{CAPACITY_RECORD}")
         result["order"] = {
             "all": " ".join(addresses),
-            "spark_masters": read_host_names("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")
-            or read_host_names(f"{conf}/latchkeeper.json", r'"masters": \[([^]]*)')
-            or read_host_names(f"{conf}/spark-defaults.conf", r"(?m)^spark\.master (\S+)"),
-            "zookeeper": read_host_names(f"{conf}/spark-env.sh", r"spark\.deploy\.zookeeper\.url=(\S+)"),
-            "spark_history": read_host_names("/etc/systemd/system/spark-master.service", r"historyServerUrl=(\S+)"),
+            "spark_masters": read_host_names_from_file("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")
+            or read_host_names_from_file(f"{conf}/latchkeeper.json", r'"masters": \[([^]]*)')
+            or read_host_names_from_file(f"{conf}/spark-defaults.conf", r"(?m)^spark\.master (\S+)"),
+            "zookeeper": read_host_names_from_file(f"{conf}/spark-env.sh", r"spark\.deploy\.zookeeper\.url=(\S+)"),
+            "spark_history": read_host_names_from_file("/etc/systemd/system/spark-master.service", r"historyServerUrl=(\S+)"),
             "spark_workers": " ".join(re.findall(r"(?m)^[\w.-]+$", read_host_file(f"{conf}/workers"))),
         }
     return result

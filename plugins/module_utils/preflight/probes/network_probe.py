@@ -21,7 +21,7 @@ CONTROL = "/run/spark-ha-network-test.sock"
 TIMEOUT_S = 5.0
 
 
-def can_bind(name: str) -> bool:
+def is_own_non_loopback_address(name: str) -> bool:
     """Return whether a name or an address resolves to an address of this host, other than loopback."""
     addresses = tcp_probe.resolve_in_family(name, socket.AF_INET)
     return bool(addresses) and not tcp_probe.is_loopback(addresses[0]) and tcp_probe.can_bind_address(addresses[0])

@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model i
 def check_auxiliary_services(view: ClusterView, findings: Findings) -> None:
     """Record the auxiliary services that are not running."""
     for service in AUXILIARY:
-        _check_main_unit_is_active(view.evaluated_hosts, findings, service)
+        _check_main_unit_is_active(view.hosts_within_limit, findings, service)
 
 
 def _check_main_unit_is_active(hosts: Sequence[Host], findings: Findings, service: Service) -> None:
@@ -33,7 +33,7 @@ def _check_main_unit_is_active(hosts: Sequence[Host], findings: Findings, servic
 def check_event_logs(view: ClusterView, findings: Findings) -> None:
     """Record the hosts on which applications cannot write event logs."""
     directory = view.cluster.event_log_dir
-    for host in view.evaluated_hosts:
+    for host in view.hosts_within_limit:
         event_log = host.probe_section("event_log")
         if not event_log:
             continue
@@ -54,7 +54,7 @@ def check_event_logs(view: ClusterView, findings: Findings) -> None:
 
 def check_connect_servers(view: ClusterView, findings: Findings) -> None:
     """Record the Connect servers that cannot open a session, or that do not require the token of a secure cluster."""
-    for host in view.evaluated_hosts:
+    for host in view.hosts_within_limit:
         server = host.probe_section("connect")
         if host.unit_states.get("spark-connect.service", {}).get("active") != "active":
             continue

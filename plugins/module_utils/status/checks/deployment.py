@@ -17,7 +17,7 @@ NOT_AT_BOOT = ("disabled", "enabled-runtime", "masked")
 
 def check_daemon_implementations(view: ClusterView, findings: Findings) -> None:
     """Record masters and workers of the wrong daemon implementation, which cannot be part of this cluster."""
-    for host in view.evaluated_hosts:
+    for host in view.hosts_within_limit:
         for name, unit in host.unit_states.items():
             kind = unit.get("daemons") or view.cluster.daemons
             if kind != view.cluster.daemons:
@@ -31,7 +31,7 @@ def check_daemon_implementations(view: ClusterView, findings: Findings) -> None:
 
 def check_units_start_at_boot(view: ClusterView, findings: Findings) -> None:
     """Record the running services that would not start after a reboot. spark-latchkeeper is exempt, because the master starts it."""
-    for host in view.evaluated_hosts:
+    for host in view.hosts_within_limit:
         for name, unit in host.unit_states.items():
             if name != "spark-latchkeeper.service" and unit["active"] == "active" and unit.get("enabled") in NOT_AT_BOOT:
                 message = f"{name} on {host.name} is {unit['enabled']}, so it will not start after a reboot"
@@ -40,13 +40,13 @@ def check_units_start_at_boot(view: ClusterView, findings: Findings) -> None:
 
 def check_last_verification(view: ClusterView, findings: Findings) -> None:
     """Record the hosts whose last verification by site.yml failed."""
-    for host in view.evaluated_hosts:
+    for host in view.hosts_within_limit:
         if problems := (host.probe or {}).get("verification"):
             fix = f"{' '.join(problems)}\n    Then verify the host again: ansible-playbook site.yml --tags verify_run"
             findings.add_problem("verification_failed", host.name, f"the last verification of {host.name} failed", fix)
 
 
-def check_deployment_records(view: ClusterView, findings: Findings) -> None:
+def check_hosts_missed_changes(view: ClusterView, findings: Findings) -> None:
     """Warn about the hosts that missed a change, and about the hosts whose deployment record is stale."""
     deployments = {name: probe["deployment"] for name, probe in view.probe_results.items() if "deployment" in probe}
     newest = newest_change_record(deployments.values())
@@ -97,7 +97,7 @@ def check_extra_pythons(view: ClusterView, findings: Findings) -> None:
             )
 
 
-def check_replaced_java(view: ClusterView, findings: Findings) -> None:
+def check_services_on_replaced_java(view: ClusterView, findings: Findings) -> None:
     """Warn about each service that started before its Java was updated."""
     for unit, names in _group_hosts_by_unit(view.probe_results, "replaced_java").items():
         sentences = (

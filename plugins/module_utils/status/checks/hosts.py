@@ -25,7 +25,7 @@ def lacks_python(response: Mapping[str, Any]) -> bool:
 
 def check_hosts_reachable(view: ClusterView, findings: Findings) -> None:
     """Record the hosts whose probe failed, unless they are down for maintenance."""
-    for host in view.evaluated_hosts:
+    for host in view.hosts_within_limit:
         if host.probe is not None or view.is_in_maintenance(host):
             continue
         forget_command = host_key_removal_command(host.error)

@@ -47,7 +47,7 @@ def check_hosts_trust_same_cas(view: ClusterView, findings: Findings) -> None:
     """Warn if the hosts trust different CAs."""
     for kind in ("web", "zookeeper"):
         by_digest: dict[str, list[str]] = {}
-        for host in view.evaluated_hosts:
+        for host in view.hosts_within_limit:
             if kind in host.probe_section("authorities"):
                 by_digest.setdefault(host.probe_section("authorities")[kind], []).append(host.name)
         if len(by_digest) > 1:
@@ -68,8 +68,8 @@ def check_missing_security_variable(view: ClusterView, findings: Findings) -> No
 def _find_missing_security_variable(view: ClusterView) -> str:
     """Return the first variable whose default would turn off a deployed protection, or an empty string."""
     names = (
-        security.find_missing_security_variable(_list_deployed_protections(host), host.unset, view.cluster.secure)
-        for host in view.evaluated_hosts
+        security.find_missing_security_variable(_deployed_security_variables(host), host.unset, view.cluster.secure)
+        for host in view.hosts_within_limit
     )
     return next(filter(None, names), "")
 
@@ -79,15 +79,17 @@ def has_wrong_credentials(view: ClusterView) -> bool:
     return is_open_without_explicit_setting(view) or (not view.cluster.secure and bool(_find_missing_security_variable(view)))
 
 
-def _list_deployed_protections(host: Host) -> list[str]:
-    return security.list_deployed_protections((host.probe or {}).get("certificates", ()))
+def _deployed_security_variables(host: Host) -> list[str]:
+    return security.deployed_security_variables((host.probe or {}).get("certificates", ()))
 
 
 def is_open_without_explicit_setting(view: ClusterView) -> bool:
     """Return whether Spark is deployed, no host is secure, and the run does not set cluster_secure."""
-    if not view.cluster.secure or any("cluster_secure" in _list_deployed_protections(host) for host in view.evaluated_hosts):
+    if not view.cluster.secure or any("cluster_secure" in _deployed_security_variables(host) for host in view.hosts_within_limit):
         return False
-    return any("cluster_secure" in host.unset and any(map(host.is_unit_installed, security.SPARK_UNITS)) for host in view.evaluated_hosts)
+    return any(
+        "cluster_secure" in host.unset and any(map(host.is_unit_installed, security.SPARK_UNITS)) for host in view.hosts_within_limit
+    )
 
 
 def is_security_switch_unfinished(view: ClusterView) -> bool:

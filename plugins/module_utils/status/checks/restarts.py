@@ -36,9 +36,9 @@ def check_restart_loops(view: ClusterView, findings: Findings) -> None:
             message = f"the {service.title} on {host.name} keeps restarting ({unit['restarts']} restarts){': ' if error else ''}{error}"
             log = f"check the log: {format_log_command(host, service.main_unit.removesuffix('.service'))}"
             procedure = next((fix for pattern, fix in _PROCEDURES if re.search(pattern, error)), "fix the cause, and the service starts")
-            fault = causes.restart_loop_fault(host.name, service.main_unit)
+            fault = causes.restart_loop_fault_id(host.name, service.main_unit)
             problem = Problem(f"{service.name}_down", host.name, message, f"{procedure}; {log}", faults=frozenset([fault]))
-            findings.problems.append(problem.as_symptom_of([causes.wrong_own_name_fault(host.name)]))
+            findings.problems.append(problem.as_symptom_of([causes.wrong_own_address_fault_id(host.name)]))
 
 
 def _has_service_started(host: Host, service: service_definitions.Service) -> bool:

@@ -38,7 +38,7 @@ def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
             )
     ensemble = build_managed_ensemble(view)
     if ensemble:
-        _check_quorum(ensemble, findings, _suggest_quorum_fix(view), faults.faults_explaining_absent_server(view))
+        _check_quorum(ensemble, findings, _suggest_quorum_fix(view), faults.faults_explaining_zookeeper_absence(view))
 
 
 def _suggest_quorum_fix(view: ClusterView) -> str:

@@ -28,7 +28,7 @@ LATE = {"status": None, "error": "TimeoutError: timed out"}
 def watched(source: Iterable[str], daemons: str = "sparkd") -> tuple[v.Watched, v.Violations]:
     found = v.Violations(daemons)
     seen = v.Watched(EXISTS, found)
-    seen.read_observer_lines(source)
+    seen.load_and_check_polls(source)
     seen.check_simultaneous_leaders()
     return seen, found
 
@@ -130,7 +130,7 @@ def test_only_the_last_line_may_be_truncated() -> None:
     with pytest.raises(HistoryError, match="line 42 of the observer's file"):
         watched([*whole, '{"kind": "mas', whole[-1]])
     with pytest.raises(HistoryError, match="of the driver state file is malformed"):
-        v.parse_driver_states(['{"kind": "driver"}'], v.Violations("sparkd"))
+        v.parse_and_check_driver_states(['{"kind": "driver"}'], v.Violations("sparkd"))
     with pytest.raises(HistoryError, match="is malformed"):
         watched(['{"kind": "master", "name": "a"}'])
     with pytest.raises(HistoryError, match="not a JSON object"):
@@ -154,7 +154,7 @@ def evaluated(
 ) -> v.Violations:
     """Check the submissions. `listed` is the leader's final entry for driver d-1."""
     found = v.Violations(daemons)
-    reported = v.parse_driver_states(output, found)
+    reported = v.parse_and_check_driver_states(output, found)
     last = parse_drivers(json.dumps([{"id": "d-1", **listed}])) if listed else None
     v.check_submissions(made, parse_runs(ran, "k-"), reported, v.last_driver_states(reported, last), cuts or [], WALL, found)
     return found

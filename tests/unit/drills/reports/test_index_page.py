@@ -11,7 +11,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definit
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.index_page import (
     Entry,
     build_table_rows,
-    newest_entries,
+    newest_report_entries,
     render_index_page,
 )
 
@@ -42,7 +42,7 @@ def test_newest_report_per_drill_daemons_and_deployment_is_shown() -> None:
         entry("lab3", deployment="lab3", time=at(2)),
     )
     assert sorted(found.hrefs()) == ["apache/report.html", "lab3/report.html", "new/report.html"]
-    assert [one.directory for one in newest_entries([entry("new", time=at(9)), entry("old", time=at(3))])] == ["new"]
+    assert [one.directory for one in newest_report_entries([entry("new", time=at(9)), entry("old", time=at(3))])] == ["new"]
 
 
 def test_each_cell_has_verdict_measurement_and_timeline() -> None:

@@ -31,7 +31,7 @@ def soak(**violated: int) -> dict[str, Any]:
 
 
 def table(*reports: dict[str, Any], tmp: Path, before: str = "") -> list[str]:
-    rows: str = script.drills_table(script.read([save(tmp, *reports)]), before)
+    rows: str = script.render_drill_results_table(script.read_reports([save(tmp, *reports)]), before)
     return rows.splitlines()[2:]
 
 
@@ -71,14 +71,14 @@ def test_count_is_shown_with_its_total(tmp_path: Path) -> None:
 
 
 def test_soak_row_separates_violations_from_known_weaknesses(tmp_path: Path) -> None:
-    lines = script.soaks_table(script.read([save(tmp_path, soak(overlap=2, work_cut=1, work_lost=0))])).splitlines()
+    lines = script.render_soak_results_table(script.read_reports([save(tmp_path, soak(overlap=2, work_cut=1, work_lost=0))])).splitlines()
     assert lines[2:] == ["| apache, random faults for 60 minutes, seed 1 | 4.3.0 | 3 | 2 | 99 | 50 | 3.25 s | `work_cut` 1 | `overlap` 2 |"]
 
 
 def test_soak_row_counts_leader_changes_without_a_fault(tmp_path: Path) -> None:
     report = soak(work_lost=0)
     report["measured"]["changes_without_fault"] = 1
-    assert "| 3 | 2, 1 of them without a fault | 99 |" in script.soaks_table(script.read([save(tmp_path, report)]))
+    assert "| 3 | 2, 1 of them without a fault | 99 |" in script.render_soak_results_table(script.read_reports([save(tmp_path, report)]))
 
 
 def test_the_command_prints_soaks_and_names_a_rejected_soak(
@@ -107,16 +107,16 @@ def test_results_without_a_new_report_are_kept(tmp_path: Path) -> None:
 
 
 def test_only_the_drills_on_the_performance_page_are_updated(tmp_path: Path) -> None:
-    entries = script.read([save(tmp_path, made(checks=[LATE]), made("leader_hang_unwatched"))])
-    page = script.update_page((ROOT / "docs/performance.md").read_text(), entries)
+    entries = script.read_reports([save(tmp_path, made(checks=[LATE]), made("leader_hang_unwatched"))])
+    page = script.page_with_new_results((ROOT / "docs/performance.md").read_text(), entries)
     assert "| `leader_kill` | 4.3.0 | time without a leader | **failed** 2.5 s |" in page
     assert "leader_hang_unwatched" not in page
 
 
 def test_missing_or_invalid_report_raises_an_error(tmp_path: Path) -> None:
     with pytest.raises(ValueError, match="contains no report"):
-        script.read([tmp_path])
+        script.read_reports([tmp_path])
     broken = save(tmp_path, made())
     (broken / "leader_kill-0" / "report.json").write_text("{")
     with pytest.raises(ValueError, match=r"leader_kill-0/report\.json was skipped: "):
-        script.read([broken])
+        script.read_reports([broken])

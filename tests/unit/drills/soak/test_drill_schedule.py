@@ -127,7 +127,7 @@ def test_turn_selects_targets_and_duration() -> None:
     assert (turned.standbys, turned.workers, turned.servers) == (("b", "d"), ("e", "f", "c"), ("z2", "z3", "z1"))
     assert turned.settings == {"worker": "e", "x": 2}
     assert turned.masters == scene.masters
-    assert soak.cluster_shape(scene) == soak.Shape("sparkd", "ZOOKEEPER", True, 3, 3, 3)
+    assert soak.summarize_cluster_topology(scene) == soak.Shape("sparkd", "ZOOKEEPER", True, 3, 3, 3)
     assert (
         soak.scene_with_rotated_hosts(Scene("sparkd", "NONE", True, "a", "a", ("a",), (), ()), soak.Turn(1, 0.0, "x", 1.0, 3)).standbys
         == ()
@@ -175,7 +175,7 @@ def test_every_soak_drill_builds_steps_for_any_target() -> None:
             {name: f"10.0.0.{place}" for place, name in enumerate(hosts)},
             settings,
         )
-        drawn = soak.eligible_drill_names(definitions.DRILLS, soak.cluster_shape(scene))
+        drawn = soak.eligible_drill_names(definitions.DRILLS, soak.summarize_cluster_topology(scene))
         assert len(drawn) >= 12, drawn
         hit = set()
         for name in drawn:

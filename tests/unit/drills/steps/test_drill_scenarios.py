@@ -86,7 +86,7 @@ def test_every_fault_has_a_valid_rollback(drill: Drill, at: Scene, steps: list[S
     names = [(fault.name, fault.host) for fault in faults_of(steps)]
     assert len(set(names)) == len(names), "one rollback script would replace another"
     for fault in faults_of(steps):
-        assert rollback.validate_name("fault", fault.name) == fault.name
+        assert rollback.validate_fault_or_drill_name("fault", fault.name) == fault.name
         assert fault.inject and fault.undo and fault.what and (fault.unit or fault.where == LAB)
         rollback.validate_commands("inject", step_to_dict(fault)["inject"])
         rollback.validate_commands("undo", step_to_dict(fault)["undo"])
@@ -418,29 +418,29 @@ def test_cleanup_kills_submitted_drivers() -> None:
 
 
 def test_leadership_goes_to_the_host_without_a_worker() -> None:
-    assert steps_before.move_leader_off_workers(scene()) == []
-    steps = steps_before.move_leader_off_workers(scene(leader="b", standbys=("a",)))
+    assert steps_before.leader_off_workers_steps(scene()) == []
+    steps = steps_before.leader_off_workers_steps(scene(leader="b", standbys=("a",)))
     assert [(step.do, getattr(step, "host", "")) for step in steps] == [("fault", "b"), ("wait", ""), ("wait", ""), ("undo", "b")]
-    assert steps_before.master_without_worker(scene(leader="b", workers=("a", "b", "c"))) == "b"
+    assert steps_before.preferred_leader_host(scene(leader="b", workers=("a", "b", "c"))) == "b"
 
 
 def test_intended_leader_is_moved_to_the_front_of_the_queue() -> None:
     three = scene(leader="c", masters=("a", "b", "c"), standbys=("b", "a"))
-    assert [step.host for step in steps_before.move_leadership(three, "a") if isinstance(step, Fault)] == ["b", "c"]
+    assert [step.host for step in steps_before.leader_move_steps(three, "a") if isinstance(step, Fault)] == ["b", "c"]
 
 
 def test_zookeeper_leader_is_moved_off_a_host() -> None:
-    assert steps_before.separate_leaders(scene()) == []
-    steps = steps_before.separate_leaders(scene(ensemble_leader="a"))
+    assert steps_before.leaders_on_separate_hosts_steps(scene()) == []
+    steps = steps_before.leaders_on_separate_hosts_steps(scene(ensemble_leader="a"))
     assert isinstance(steps[0], Fault) and (steps[0].host, steps[0].unit) == ("a", "zookeeper.service")
-    assert steps_before.move_zookeeper_leader_off_host(scene(ensemble_leader="a", servers=("a",)), "a") == []
-    first = steps_before.separate_leaders(scene(leader="b", standbys=("a",), ensemble_leader="a"))
+    assert steps_before.zookeeper_leader_off_host_steps(scene(ensemble_leader="a", servers=("a",)), "a") == []
+    first = steps_before.leaders_on_separate_hosts_steps(scene(leader="b", standbys=("a",), ensemble_leader="a"))
     assert {step.unit for step in first if isinstance(step, Fault)} == {"zookeeper.service"}, "the master's turn comes when that is done"
 
 
 def test_zookeeper_leader_is_moved_to_the_most_current_server() -> None:
     """Server c stops while a and b elect. Then b stops and c returns out of date, so that a wins. Finally b returns."""
-    steps = steps_before.colocate_leaders(scene())
+    steps = steps_before.leaders_on_same_host_steps(scene())
     assert [f"{step.do} {getattr(step, 'host', '')}".strip() for step in steps] == [
         "fault c",
         "wait",
@@ -450,16 +450,16 @@ def test_zookeeper_leader_is_moved_to_the_most_current_server() -> None:
         "undo b",
         "wait",
     ]
-    assert steps_before.colocate_leaders(scene(ensemble_leader="a")) == []
-    assert steps_before.move_zookeeper_leader_to_host(scene(servers=tuple("abcde")), "a") == []
+    assert steps_before.leaders_on_same_host_steps(scene(ensemble_leader="a")) == []
+    assert steps_before.zookeeper_leader_to_host_steps(scene(servers=tuple("abcde")), "a") == []
 
 
 def test_leaders_are_moved_off_the_target_worker() -> None:
-    assert [step.host for step in steps_workers.move_leaders_off_target_host(scene()) if isinstance(step, Fault)] == ["c"], (
+    assert [step.host for step in steps_workers.leaders_off_target_host_steps(scene()) if isinstance(step, Fault)] == ["c"], (
         "the ensemble's leader goes elsewhere"
     )
     alone = scene(leader="b", standbys=("a",), workers=("b",), ensemble_leader="a")
-    assert [step.host for step in steps_workers.move_leaders_off_target_host(alone) if isinstance(step, Fault)] == ["b"]
+    assert [step.host for step in steps_workers.leaders_off_target_host_steps(alone) if isinstance(step, Fault)] == ["b"]
 
 
 def test_names_of_faults_are_short_and_plain() -> None:

@@ -32,7 +32,7 @@ def server(name: str, mode: str | None, begin: float = BEGIN + 1) -> str:
 
 def seen(*lines: str) -> Seen:
     made = Seen(BEGIN)
-    made.apply_observer_lines(lines)
+    made.record_latest_polls(lines)
     return made
 
 
@@ -42,16 +42,16 @@ def test_samples_from_before_the_wait_are_ignored() -> None:
     assert (old.sole_leader, old.standby_masters, old.known) == ("", [], {"a", "b"})
     assert wait_conditions.check_single_leader(old, BEGIN) == "there is no leader: a not polled yet, b not polled yet"
     assert wait_conditions.check_cluster_recovered(old, ["a", "b"], "x", 0) != ""
-    old.apply_observer_lines([answer("b", "ALIVE", BEGIN)])
+    old.record_latest_polls([answer("b", "ALIVE", BEGIN)])
     assert old.sole_leader == "b"
 
 
 def test_latest_sample_counts() -> None:
     now = seen(answer("a", "ALIVE"), answer("b", "STANDBY"), answer("a", None, BEGIN + 2), answer("b", "ALIVE", BEGIN + 3))
     assert (now.sole_leader, now.standby_masters) == ("b", [])
-    now.apply_observer_lines([answer("a", "STANDBY", BEGIN + 4), answer("c", "STANDBY", BEGIN + 4)])
+    now.record_latest_polls([answer("a", "STANDBY", BEGIN + 4), answer("c", "STANDBY", BEGIN + 4)])
     assert (now.sole_leader, now.standby_masters) == ("b", ["a", "c"])
-    now.apply_observer_lines([answer("a", "ALIVE", BEGIN + 5)])
+    now.record_latest_polls([answer("a", "ALIVE", BEGIN + 5)])
     assert now.sole_leader == ""
 
 
@@ -144,11 +144,11 @@ def test_servers_of_the_ensemble() -> None:
 def test_leaderless_time_counts_only_while_all_masters_are_polled() -> None:
     now = seen(answer("a", "ALIVE"), answer("b", "STANDBY"))
     assert wait_conditions.check_no_leader(now, 1) == "a leads"
-    now.apply_observer_lines([answer("a", None, BEGIN + 2), answer("b", "STANDBY", BEGIN + 2.9)])
+    now.record_latest_polls([answer("a", None, BEGIN + 2), answer("b", "STANDBY", BEGIN + 2.9)])
     assert wait_conditions.check_no_leader(now, 1.5) == "no leader for 1.0 of 1.5 s"
-    now.apply_observer_lines([answer("a", None, BEGIN + 3)])
+    now.record_latest_polls([answer("a", None, BEGIN + 3)])
     assert wait_conditions.check_no_leader(now, 1.5) == ""
-    now.apply_observer_lines([answer("b", "ALIVE", BEGIN + 4), answer("b", "STANDBY", BEGIN + 4.1), answer("a", None, BEGIN + 5)])
+    now.record_latest_polls([answer("b", "ALIVE", BEGIN + 4), answer("b", "STANDBY", BEGIN + 4.1), answer("a", None, BEGIN + 5)])
     assert wait_conditions.check_no_leader(now, 1.5) == "no leader for 0.1 of 1.5 s"
 
 

@@ -50,30 +50,30 @@ def page(**states: str) -> Page:
 
 def test_a_driver_is_followed_from_state_to_state() -> None:
     watch = Watch(Pages({}), ["d1", "d2"], new_ids=False)
-    assert watch.apply_leader_response(page(d1="SUBMITTED", d2="RUNNING"), 0) == [("d1", "SUBMITTED"), ("d2", "RUNNING")]
-    assert watch.apply_leader_response(page(d1="RUNNING", d2="RUNNING"), 1) == [("d1", "RUNNING")]
-    assert watch.apply_leader_response(page(d1="FINISHED", d2="RELAUNCHING"), 2) == [("d1", "FINISHED"), ("d2", "RELAUNCHING")]
+    assert watch.update_driver_states(page(d1="SUBMITTED", d2="RUNNING"), 0) == [("d1", "SUBMITTED"), ("d2", "RUNNING")]
+    assert watch.update_driver_states(page(d1="RUNNING", d2="RUNNING"), 1) == [("d1", "RUNNING")]
+    assert watch.update_driver_states(page(d1="FINISHED", d2="RELAUNCHING"), 2) == [("d1", "FINISHED"), ("d2", "RELAUNCHING")]
     assert watch.unfinished_drivers() == ["d2"]
     # A final state is kept even if a later list differs.
-    assert watch.apply_leader_response(page(d2="ERROR"), 3) == [("d2", "ERROR")]
+    assert watch.update_driver_states(page(d2="ERROR"), 3) == [("d2", "ERROR")]
     assert watch.unfinished_drivers() == []
 
 
 def test_driver_is_marked_unlisted_only_after_a_delay() -> None:
     watch = Watch(Pages({}), ["d1"], new_ids=False)
-    assert watch.apply_leader_response(page(), 0) == [] and watch.apply_leader_response(page(), 9) == []
-    assert watch.apply_leader_response(page(d1="RUNNING"), 9.5) == [("d1", "RUNNING")]
-    assert watch.apply_leader_response(page(), 10) == [] and watch.apply_leader_response(page(), 19.9) == []
-    assert watch.apply_leader_response(page(), 20) == [("d1", "not listed")]
+    assert watch.update_driver_states(page(), 0) == [] and watch.update_driver_states(page(), 9) == []
+    assert watch.update_driver_states(page(d1="RUNNING"), 9.5) == [("d1", "RUNNING")]
+    assert watch.update_driver_states(page(), 10) == [] and watch.update_driver_states(page(), 19.9) == []
+    assert watch.update_driver_states(page(), 20) == [("d1", "not listed")]
     assert watch.unfinished_drivers() == []
 
 
 def test_a_relaunched_driver_is_followed_under_its_new_id() -> None:
     watch = Watch(Pages({}), ["d1"], new_ids=True)
-    watch.apply_leader_response(page(d0="RUNNING", d1="RUNNING"), 0)
-    watch.apply_leader_response(page(d0="RUNNING", d1="RELAUNCHING", d3="SUBMITTED"), 1)
+    watch.update_driver_states(page(d0="RUNNING", d1="RUNNING"), 0)
+    watch.update_driver_states(page(d0="RUNNING", d1="RELAUNCHING", d3="SUBMITTED"), 1)
     assert (watch.unfinished_drivers(), watch.original_driver_id("d3")) == (["d3"], "d1")
-    watch.apply_leader_response(page(d0="RUNNING", d1="RELAUNCHING", d3="FINISHED"), 2)
+    watch.update_driver_states(page(d0="RUNNING", d1="RELAUNCHING", d3="FINISHED"), 2)
     assert watch.unfinished_drivers() == []
 
 

@@ -123,7 +123,7 @@ def test_it_listens_on_loopback_only(capsys: pytest.CaptureFixture[str]) -> None
 
 
 def test_unlimited_retries_end_when_the_client_disconnects(monkeypatch: pytest.MonkeyPatch) -> None:
-    handle, ended = Proxy._handle_request, threading.Event()
+    handle, ended = Proxy._authorize_and_forward, threading.Event()
 
     async def observed(self: Proxy, incoming: Any) -> Any:
         try:
@@ -131,7 +131,7 @@ def test_unlimited_retries_end_when_the_client_disconnects(monkeypatch: pytest.M
         finally:
             ended.set()
 
-    monkeypatch.setattr(Proxy, "_handle_request", observed)
+    monkeypatch.setattr(Proxy, "_authorize_and_forward", observed)
     with proxy([closed_port()], patience_s=float("inf")) as address:
         with pytest.raises(TimeoutError):
             request(address, "POST", "/v1/submissions/create", CREATE, timeout_s=0.5)

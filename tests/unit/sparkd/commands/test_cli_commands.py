@@ -193,7 +193,7 @@ def test_unconfigured_user_gets_a_hint_without_waiting(tmp_path: Path, capsys: C
     assert "Permission denied; " in (message := capsys.readouterr().err)
     assert f"the group {key.group()}" in message
     key.chmod(0o600)
-    assert ("your own token" in client_access.read_access_hint(key)) == (key.stat().st_gid == 0)
+    assert ("your own token" in client_access.unreadable_file_hint(key)) == (key.stat().st_gid == 0)
 
 
 def test_kill_accepts_application_ids(capsys: Captured) -> None:

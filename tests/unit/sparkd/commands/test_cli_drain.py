@@ -19,7 +19,7 @@ from sparkd.commands import drain
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.values import DriverDescription
 from sparkd.processes import drain_file
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import State, save_state
 
 Captured = pytest.CaptureFixture[str]
@@ -31,7 +31,7 @@ def no_polling_delay(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: Captured) -> None:
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
     layout.create_directories()
     save_state(layout, State(WORKER.id))
     with Masters(1) as masters:
@@ -42,7 +42,7 @@ def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: C
         steps = [(["--look"], "", 0), ([], "out", 1), (["--look"], "out", 0), (["--end"], "end", 1), (["--undo"], "", 0)]
         for flags, wish, code in steps:  # The worker never applies the request.
             assert cli.run([*base, *flags]) == code
-            assert drain_file.read_mode(layout) == wish
+            assert drain_file.read_maintenance_mode(layout) == wish
         output = capsys.readouterr()
         assert f"driver {driver_id} (job): supervised" in output.out
         assert output.err.count("still accepts work") == 2 and "systemctl restart spark-worker" in output.err
@@ -54,7 +54,7 @@ def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: C
 
 
 def test_undo_fails_unless_the_worker_is_in_service(tmp_path: Path, capsys: Captured) -> None:
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
     layout.create_directories()
     save_state(layout, State(WORKER.id))
     with Masters(1) as masters:

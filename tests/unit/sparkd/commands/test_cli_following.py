@@ -110,8 +110,8 @@ def test_only_an_explicit_timeout_ends_the_wait_for_an_accepted_driver(
     monkeypatch.setattr(rest, "NOTICE_INTERVAL_S", 0.5)
     monkeypatch.setattr(rest, "_print_notice", notices.append)
     accepted = threading.Event()
-    outlast_outages = Client.outlast_outages
-    monkeypatch.setattr(Client, "outlast_outages", lambda client: (outlast_outages(client), accepted.set()))
+    outlast_outages = Client.disable_leader_timeout
+    monkeypatch.setattr(Client, "disable_leader_timeout", lambda client: (outlast_outages(client), accepted.set()))
     with ThreadPoolExecutor() as pool:
         command = pool.submit(cli.run, ["submit", option, *patience, "--memory", "512m", "--", "true"])
         assert accepted.wait(DEADLINE_S)

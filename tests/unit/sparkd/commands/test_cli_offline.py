@@ -13,7 +13,7 @@ from sparkd.coordination.counter import Counter
 from sparkd.core.values import Epoch
 from sparkd.localcluster.spec import free_ports
 from sparkd.processes import files
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.runs import Run, ShimSpec
 
 Captured = pytest.CaptureFixture[str]
@@ -76,7 +76,7 @@ def test_unreachable_zookeeper_is_reported(tmp_path: Path, capsys: Captured) -> 
 
 
 def _worker_dir(root: Path) -> files.Layout:
-    layout = find_layout(root)
+    layout = find_worker_directories(root)
     layout.create_directories()
     files.save_state(layout, files.State("worker-1", Epoch("c1", 7)))
     return layout

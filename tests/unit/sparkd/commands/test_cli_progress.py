@@ -48,7 +48,7 @@ def test_the_line_stays_below_output_and_messages() -> None:
         with line.erase_before_messages():
             line.draw("1/4")
             for data, screen in ((b"un", ["un"]), (b"finished\n", ["unfinished", "2/4"])):
-                line.prepare_for_output("stdout", data)
+                line.erase_before_output("stdout", data)
                 write_output("stdout", data)
                 line.draw("2/4")
                 assert terminal.screen() == screen
@@ -117,7 +117,7 @@ def test_a_pipe_gets_a_line_after_30_seconds_and_a_change_and_never_inside_a_lin
     ):
         leader.now_s = now_s
         leader.summary = summary
-        line.prepare_for_output("stderr", output)
+        line.erase_before_output("stderr", output)
         display.update_progress(running=True)
         assert capsys.readouterr() == ("", f"d progress: {summary}\n" if printed else "")
 

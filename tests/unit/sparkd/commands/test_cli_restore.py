@@ -17,7 +17,7 @@ from sparkd.coordination.filesystem.directory import RecoveryDirectory
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch, Record
 from sparkd.processes import drain_file, files
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 
 Captured = pytest.CaptureFixture[str]
 IDLE_WORKER = Write("worker", "worker-1", {"state": "ALIVE"})
@@ -160,7 +160,7 @@ def test_the_epoch_of_a_restored_cluster_can_be_carried_to_another_store(tmp_pat
 
 
 def used_work_dir(path: Path) -> files.Layout:
-    layout = find_layout(path)
+    layout = find_worker_directories(path)
     layout.create_directories()
     files.save_state(layout, files.State("worker-1", Epoch("c1", 7)))
     return layout
@@ -186,10 +186,10 @@ def test_check_reports_the_cluster_and_the_processes_of_a_running_worker(tmp_pat
 
 def test_a_drained_worker_stays_drained_after_a_reset(tmp_path: Path) -> None:
     layout = used_work_dir(tmp_path / "work")
-    drain_file.write_mode(layout, "out")
+    drain_file.write_maintenance_mode(layout, "out")
     assert cli.run(["reset-worker", "--work-dir", str(layout.root)]) == 0
-    assert files.load_state(find_layout(layout.root)) is None
-    assert drain_file.read_mode(find_layout(layout.root)) == "out"
+    assert files.load_state(find_worker_directories(layout.root)) is None
+    assert drain_file.read_maintenance_mode(find_worker_directories(layout.root)) == "out"
 
 
 @pytest.mark.parametrize("options", [["--check"], ["--untouched"]])

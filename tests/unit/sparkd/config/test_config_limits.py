@@ -22,7 +22,7 @@ from sparkd.worker import daemon
 async def run_worker(settings):
     print(oct(settings.umask), *(soft for soft, _ in settings.ulimits.values()), flush=True)
     code = "import os; from sparkd.processes import shim; "
-    code += "shim.run_specification = lambda _: os.system('umask; ulimit -n') and ''; shim.main()"
+    code += "shim.run_command_from_spec_file = lambda _: os.system('umask; ulimit -n') and ''; shim.main()"
     subprocess.run([sys.executable, "-c", code, "spec"], check=True)
 
 daemon.run_worker = run_worker

@@ -107,7 +107,7 @@ def test_a_retry_gets_the_current_secrets_but_no_new_portable_default(tmp_path, 
     if still_on:
         (tmp_path / precedence.PORTABLE_FILE).write_text(later)
     stored = DriverDescription("python", properties={"spark.b.password": "job"})
-    driver = host_defaults.add_to_driver(stored, LaunchContext("h", environment={"SPARK_CONF_DIR": str(tmp_path)}))
+    driver = host_defaults.add_host_defaults_to_driver(stored, LaunchContext("h", environment={"SPARK_CONF_DIR": str(tmp_path)}))
     assert driver.properties == {"spark.a.password": "new", "spark.b.password": "job"}
 
 

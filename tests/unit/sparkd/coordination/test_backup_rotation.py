@@ -24,7 +24,7 @@ def save(directory: Path, *days: int, cluster_id: str = "first", kind: str = "dr
 
 
 def kept_days(directory: Path) -> list[float]:
-    return sorted(file.time_s / DAY_S for file in backup_directory.list_files(directory))
+    return sorted(file.time_s / DAY_S for file in backup_directory.list_backup_files(directory))
 
 
 def test_each_cluster_id_keeps_its_newest_files(tmp_path: Path) -> None:
@@ -42,7 +42,7 @@ def test_a_wiped_store_with_the_same_id_does_not_displace_the_drivers(tmp_path: 
 
 def test_a_damaged_file_does_not_count(tmp_path: Path) -> None:
     save(tmp_path, 1, 2)
-    backup_directory.list_files(tmp_path)[0].path.write_text("{")
+    backup_directory.list_backup_files(tmp_path)[0].path.write_text("{")
     save(tmp_path, 3)
     assert kept_days(tmp_path) == [1, 2, 3]
 

@@ -60,7 +60,7 @@ def host(tmp_path):
 )
 def test_command_deletes_only_the_latch_of_a_dead_master_of_this_boot(host, monkeypatch, changes, expected):
     monkeypatch.setattr(fence, "GRACE_S", 0.0)
-    monkeypatch.setattr(fence, "fence_and_log", partial(fence.fence_and_log, limit_s=30))
+    monkeypatch.setattr(fence, "delete_latch_and_log_result", partial(fence.delete_latch_and_log_result, limit_s=30))
     host.save(os.getpid(), **changes)
     assert cli.run(["fence", str(host.record), "--secret-file", str(host.secret)]) == 0
     assert set(host.requests) & {_AUTH, _DELETE} == expected

@@ -100,7 +100,7 @@ def test_the_snapshot_applies_the_leaders_transactions() -> None:
 def test_a_latch_contains_the_snapshot_version() -> None:
     me = MasterAddress("h", 7077, "http://h:8080", "")
     latch = layout.encode_latch(me, 1, 2, "boot", SnapshotVersion("c", (100, 7)))
-    assert (layout.decode_latch(latch), layout.decode_snapshot_version(latch)) == (me, SnapshotVersion("c", (100, 7)))
+    assert (layout.decode_master_address(latch), layout.decode_snapshot_version(latch)) == (me, SnapshotVersion("c", (100, 7)))
     for nothing in (layout.encode_latch(me, 1, 2, "boot"), b"", b"[]", b'{"knows": 1}', b'{"knows": ["c", "1", 2]}', b"[" * 100_000):
         assert layout.decode_snapshot_version(nothing) is None
 
@@ -121,9 +121,9 @@ def test_data_loss_requires_a_majority_and_no_server_with_a_newer_zxid(zxids: li
 
 
 def test_servers_of_different_ensembles_are_detected() -> None:
-    assert ensemble_probe.check_servers_agree([(1, 1), (1, 1), None]) == ""
-    assert "do not belong to one ensemble" in ensemble_probe.check_servers_agree([(1, 1), (1, 2), None])
-    assert "only 1 of 3 servers responded (a; b)" in ensemble_probe.check_servers_agree([(1, 1), "a", "b"])
+    assert ensemble_probe.describe_server_disagreement([(1, 1), (1, 1), None]) == ""
+    assert "do not belong to one ensemble" in ensemble_probe.describe_server_disagreement([(1, 1), (1, 2), None])
+    assert "only 1 of 3 servers responded (a; b)" in ensemble_probe.describe_server_disagreement([(1, 1), "a", "b"])
 
 
 def test_a_zxid_seen_during_the_probe_is_not_mistaken_for_data_loss(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -98,7 +98,7 @@ def test_a_very_large_worker_is_filled_in_several_steps() -> None:
 
 def one_by_one(demand: Demand, free: list[tuple[int, int]], spread_out: bool) -> list[int]:
     """A port of Master.scheduleExecutorsOnWorkers that assigns one unit at a time."""
-    unit, single = demand.cores_per_assignment, demand.cores_per_executor is None
+    unit, single = demand.min_cores_per_executor, demand.cores_per_executor is None
     budget = min(demand.cores_left, sum(cores for cores, _ in free))
     room = [cores // unit if single else min(cores // unit, memory // demand.memory_mb) for cores, memory in free]
     assigned, executors, slots = [0] * len(free), 0, list(range(len(free)))

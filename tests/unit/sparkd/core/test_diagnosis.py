@@ -87,7 +87,7 @@ def test_a_task_without_heap_names_the_current_size(executor: str, size: str) ->
     driver.description = replace(driver.description, kind="python", heap_mb=900)
     lines: list[str] = []
     progress = Progress(Mock(), job.driver_id, lines.append)
-    progress.scan_stderr(1, (TASK.replace("executor 0", f"executor {executor}") + HEAP).encode())
+    progress.scan_stderr_for_failure_cause(1, (TASK.replace("executor 0", f"executor {executor}") + HEAP).encode())
     progress.report_failure_causes({**views.driver_details_json(job.cluster, job.driver_id), "state": "FAILED"})
     assert size in lines[-1]
 
@@ -186,8 +186,8 @@ def test_stderr_names_the_option_for_any_chunk_size(log: str, option: str) -> No
 def test_follow_warns_once_and_repeats_the_cause_of_a_failed_attempt(state: str, last_attempt: int, count: int) -> None:
     lines: list[str] = []
     progress = Progress(Mock(), "driver-1", lines.append)
-    progress.scan_stderr(1, (TASK + DISK).encode())
-    progress.scan_stderr(last_attempt, b"more output\n")
+    progress.scan_stderr_for_failure_cause(1, (TASK + DISK).encode())
+    progress.scan_stderr_for_failure_cause(last_attempt, b"more output\n")
     progress.report_failure_causes({"state": state})
     assert sum("disk space" in line for line in lines) == count
 

@@ -77,7 +77,7 @@ def test_only_visible_jobs_are_named():
     _, warning = job.warnings(Role.SUBMITTER)
     assert "(sales, user ada) has 2 core(s) and 1024 MiB; other jobs have 3 core(s) and 1536 MiB." in warning
     view = cluster_view_for_client(job.cluster, User("ada", Role.SUBMITTER))
-    assert view.application_executor_warning(view.applications[job.app_id]) == warning
+    assert view.application_no_executors_warning(view.applications[job.app_id]) == warning
     shown = " ".join((warning, *view.explain_entity_state(job.driver_id)))
     assert not any(word in shown for word in (job.other_notebook, "salaries", "bob"))
 
@@ -122,7 +122,7 @@ def test_a_row_does_not_scan_the_processes(monkeypatch):
 def test_a_missing_version_or_feature_is_named(options, text):
     harness = CoreHarness()
     harness.add_worker(spark_lines=("4.3", "3.5"), features=())
-    assert text in harness.cluster.driver_executor_warning(harness.submit(a_driver(kind="python", **options)), ())
+    assert text in harness.cluster.driver_no_executors_warning(harness.submit(a_driver(kind="python", **options)), ())
 
 
 def test_a_queued_driver_names_each_of_the_three_largest_jobs_once():

@@ -60,7 +60,7 @@ def test_a_job_is_warned_exactly_if_it_gets_no_executor():
         lose_some(chance, cluster)
         dry_run = cluster.check(options)
         driver_id = cluster.submit(cluster.describe(options))
-        warning = cluster.cluster.driver_executor_warning(driver_id, ())
+        warning = cluster.cluster.driver_no_executors_warning(driver_id, ())
         assert warning == dry_run.warning, seed
         assert not warning or warning in cluster.cluster.explain_entity_state(driver_id), seed
         application = cluster.application_of(driver_id)
@@ -75,7 +75,7 @@ def test_a_job_is_warned_exactly_if_it_gets_no_executor():
             profile = application.effective_resource_profile(0)
             assert min(chosen.cores, limit) in (0, profile.cores) and chosen.heap_mb in (0, profile.heap_mb or profile.memory_mb), seed
             lose_some(chance, cluster, spared=cluster.driver(driver_id).worker_id)
-            assert runs_tasks(application, options) != bool(cluster.cluster.driver_executor_warning(driver_id, [application])), seed
+            assert runs_tasks(application, options) != bool(cluster.cluster.driver_no_executors_warning(driver_id, [application])), seed
     if len(SEEDS) >= FULL_SEED_COUNT:
         assert min(outcomes[name] for name in ("warned", "shrunk", "full size")) > len(SEEDS) / 20
 

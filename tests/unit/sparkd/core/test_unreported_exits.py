@@ -26,7 +26,7 @@ class Scene(CoreHarness):
         self.pass_time(WORKER_RESTART_S)
 
     def checked(self):
-        return self.cluster.executors_to_check(self.now).get(self.app_id, [])
+        return self.cluster.executors_needing_liveness_check(self.now).get(self.app_id, [])
 
     def placement(self):
         return {executor.id: executor.worker_id for executor in self.cluster.applications[self.app_id].executors.values()}

@@ -49,7 +49,7 @@ async def listening(*servers: Server) -> AsyncIterator[list[str]]:
 
 
 def serving_by_server(ask: ensemble.Ensemble) -> dict[str, float]:
-    return {sample.labels["server"]: sample.value for family in ask.serving_metrics() for sample in family.samples}
+    return {sample.labels["server"]: sample.value for family in ask.server_availability_metrics() for sample in family.samples}
 
 
 async def test_each_server_is_probed_and_servers_without_srvr_are_omitted(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -121,7 +121,7 @@ def test_empty_key_rejects_every_token() -> None:
     ],
 )
 def test_gate(settings: RestSettings, remote: str | None, headers: dict[str, str], status: int | None) -> None:
-    refusal = Authenticator(settings, lambda: NOW_S).find_rejection(remote, headers)
+    refusal = Authenticator(settings, lambda: NOW_S).find_authentication_error(remote, headers)
     assert (refusal.status if refusal else None) == status
 
 
@@ -166,22 +166,22 @@ class TestKeyRotation:
     def test_both_keys_are_accepted_until_the_old_key_expires(self, keys: Path, started_with: str) -> None:
         now = NOW_S
         gate = Authenticator(RestSettings(token_key=parse_token_key(started_with), token_keys_file=keys), lambda: now)
-        assert [gate.find_rejection("a", bearer(key)) for key in (OLD, NEW, OLD)] == [None] * 3
+        assert [gate.find_authentication_error("a", bearer(key)) for key in (OLD, NEW, OLD)] == [None] * 3
         assert gate.old_key_requests == (2 if started_with == NEW else 0)
         now += 11
-        assert gate.find_rejection("a", bearer(NEW)) is None
+        assert gate.find_authentication_error("a", bearer(NEW)) is None
         if started_with == NEW:
-            refusal = gate.find_rejection("a", bearer(OLD))
+            refusal = gate.find_authentication_error("a", bearer(OLD))
             assert refusal and "its signing key was rotated" in refusal.why
 
     def test_running_master_picks_up_a_new_keys_file(self, keys: Path) -> None:
         gate = Authenticator(RestSettings(token_key=parse_token_key(OLD), token_keys_file=keys), lambda: NOW_S)
         named = keys.read_text()
         keys.unlink()
-        assert gate.find_rejection("a", bearer(NEW)) is not None
+        assert gate.find_authentication_error("a", bearer(NEW)) is not None
         keys.write_text(named)
         keys.chmod(0o640)
-        assert gate.find_rejection("a", bearer(NEW)) is None
+        assert gate.find_authentication_error("a", bearer(NEW)) is None
 
     @pytest.mark.parametrize(("text", "mode"), [("short\n", 0o640), (f"{OLD} soon\n", 0o640), (f"{OLD}\n", 0o644)])
     def test_invalid_keys_file_is_ignored_and_logged_without_its_content(
@@ -190,13 +190,13 @@ class TestKeyRotation:
         keys.write_text(text)
         keys.chmod(mode)
         gate = Authenticator(RestSettings(token_key=parse_token_key(NEW), token_keys_file=keys), lambda: NOW_S)
-        assert gate.find_rejection("a", bearer(NEW)) is None
-        assert gate.find_rejection("a", bearer(OLD)) is not None
+        assert gate.find_authentication_error("a", bearer(NEW)) is None
+        assert gate.find_authentication_error("a", bearer(OLD)) is not None
         assert str(keys) in caplog.text
         assert text.split()[0] not in caplog.text
 
     def test_each_client_with_the_old_key_is_logged_once(self, keys: Path, caplog: pytest.LogCaptureFixture) -> None:
         gate = Authenticator(RestSettings(token_key=parse_token_key(NEW), token_keys_file=keys), lambda: NOW_S)
         for source in ("10.0.0.1", "10.0.0.1", "10.0.0.2"):
-            gate.find_rejection(source, bearer(OLD))
+            gate.find_authentication_error(source, bearer(OLD))
         assert [record.getMessage().split()[1] for record in caplog.records] == ["source=10.0.0.1", "source=10.0.0.2"]

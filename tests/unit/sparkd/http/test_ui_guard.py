@@ -8,7 +8,7 @@ from typing import Any, Literal
 import pytest
 
 from sparkd.http.ui import rendering as ui_pages
-from sparkd.http.ui.guard import cross_site_error, host_for_rebinding_check, is_known_host, may_decommission
+from sparkd.http.ui.guard import cross_site_error, host_to_check_for_dns_rebinding, is_known_host, may_decommission
 
 HOST = {"Host": "spark82:8080"}
 
@@ -83,8 +83,8 @@ def test_decommission(rule: Literal["DENY", "LOCAL", "ALLOW"], remote: str | Non
     ],
 )
 def test_host_names_that_need_a_rebinding_check(host: str, name: str) -> None:
-    assert host_for_rebinding_check({"Host": host, "Origin": f"http://{host}"}) == name
-    assert host_for_rebinding_check({"Host": host}) == "", "curl"
+    assert host_to_check_for_dns_rebinding({"Host": host, "Origin": f"http://{host}"}) == name
+    assert host_to_check_for_dns_rebinding({"Host": host}) == "", "curl"
 
 
 def test_allowed_host_matching() -> None:

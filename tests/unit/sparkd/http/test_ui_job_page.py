@@ -15,7 +15,7 @@ from sparkd.core.features import WORKER_FEATURES
 from sparkd.core.schedule_records import Schedule
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.log_relay import Tail
-from sparkd.http.ui.views import process_row
+from sparkd.http.ui.views import driver_or_executor_row
 from sparkd.processes.supervise import Exit, decide_restart
 from sparkd.util.stderr_excerpt import build_excerpt, exception_summary
 
@@ -109,7 +109,7 @@ def test_a_timeout_in_the_queue_says_why_the_job_never_started(jobs: Jobs, cores
 def test_the_worker_shows_a_timeout_as_a_failure(jobs: Jobs) -> None:
     def state(reason: str) -> str:
         final = decide_restart("driver", False, reason, Exit(code=-15), 0)
-        return process_row(ProcessReport(ProcessRef("driver", "d", 1), final.state, 1, 512, message=final.message), {}).state
+        return driver_or_executor_row(ProcessReport(ProcessRef("driver", "d", 1), final.state, 1, 512, message=final.message), {}).state
 
     driver_id = jobs.run(timeout_s=3.0)
     jobs.boot_s += 4

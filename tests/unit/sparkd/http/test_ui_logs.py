@@ -20,9 +20,9 @@ from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription
 from sparkd.http.log_relay import READ_BYTES
-from sparkd.http.ui.log_pages import LogName, download_file_name
+from sparkd.http.ui.log_pages import LogName, file_name_for_download
 from sparkd.processes.logs import LogSlice, read_log_at_absolute_offset
-from sparkd.processes.shim import log_anchor_path
+from sparkd.processes.shim import rotation_offset_file_path
 
 #: The content of three log files, oldest first. Each is longer than one read.
 PARTS = [b"".join(b"<b>%d %06d</b>\n" % (part, line) for line in range(20_000)) for part in range(3)]
@@ -65,7 +65,7 @@ class Site:
 async def site(tmp_path: Path) -> AsyncIterator[Site]:
     for name, part in zip(("stdout.2", "stdout.1", "stdout"), PARTS, strict=True):
         (tmp_path / name).write_bytes(part)
-    Path(log_anchor_path(str(tmp_path / "stdout"))).write_text(f"{(tmp_path / 'stdout.1').stat().st_ino} {2 * len(PARTS[0])}")
+    Path(rotation_offset_file_path(str(tmp_path / "stdout"))).write_text(f"{(tmp_path / 'stdout.1').stat().st_ino} {2 * len(PARTS[0])}")
     master, worker = FakeMaster(), WorkerWithFiles()
     worker.directory = tmp_path
     async with serving(master) as leader_client, serving(worker) as worker_client:
@@ -184,4 +184,4 @@ async def test_a_log_on_an_apache_worker_opens_on_that_worker(site: Site) -> Non
 
 
 def test_a_file_name_has_only_safe_characters() -> None:
-    assert download_file_name(LogName("executor", '../a".html\r\n', 3, "stderr"), True) == "---a--html---executor-3-stderr.txt"
+    assert file_name_for_download(LogName("executor", '../a".html\r\n', 3, "stderr"), True) == "---a--html---executor-3-stderr.txt"

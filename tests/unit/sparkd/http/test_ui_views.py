@@ -173,7 +173,7 @@ def test_zookeeper_secret_is_not_shown() -> None:
 
 def test_a_process_shows_name_and_command_only() -> None:
     report = ProcessReport(ProcessRef("driver", "driver-1", 2), "RUNNING", 1, 1024)
-    row = ui_views.process_row(report, {"name": "n", "command": "run --token t0p", "environment": "SECRET=t1p"})
+    row = ui_views.driver_or_executor_row(report, {"name": "n", "command": "run --token t0p", "environment": "SECRET=t1p"})
     assert (row.name, row.what) == ("n", "run --token (redacted)")
     assert "t1p" not in repr(row)
 

@@ -230,7 +230,7 @@ def test_an_unreachable_server_is_reported_as_down() -> None:
 def test_the_generated_description_and_configuration_files(tmp_path: Path) -> None:
     cluster = LocalCluster(tmp_path / "dir", masters=2, workers=1, recovery="filesystem", tokens=True)
     cluster._prepare_directory()
-    cluster._create_children()
+    cluster._configure_child_processes()
     cluster.write_description()
     described = json.loads((tmp_path / "dir" / "cluster.json").read_text())
     assert [master["name"] for master in described["masters"]] == ["master-1", "master-2"]
@@ -256,7 +256,7 @@ def test_the_generated_description_and_configuration_files(tmp_path: Path) -> No
 def test_the_pid_is_null_while_a_process_restarts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = LocalCluster(tmp_path, masters=1, workers=0, recovery="filesystem")
     cluster._prepare_directory()
-    cluster._create_children()
+    cluster._configure_child_processes()
     reported: list[int | None] = []
     monkeypatch.setattr(cluster, "write_description", lambda: reported.append(cluster.describe()["masters"][0]["pid"]))
     master = cluster.children["master-1"]

@@ -275,7 +275,7 @@ async def test_ticks_come_when_they_are_due() -> None:
     async with running_pipeline() as harness:
         begun = seconds_since_boot()
         harness.core.deadline = begun + 0.05
-        harness.line.queue_recovery_outcome(Outcome())
+        harness.line.queue_recovery_writes_and_commands(Outcome())
         await until(lambda: harness.core.events)
         assert isinstance(harness.core.events[0], Tick) and seconds_since_boot() >= begun + 0.05
         harness.core.deadline = None
@@ -284,7 +284,7 @@ async def test_ticks_come_when_they_are_due() -> None:
 async def test_a_sooner_deadline_replaces_a_later_one() -> None:
     async with running_pipeline() as harness:
         harness.core.deadline = seconds_since_boot() + 3600
-        harness.line.queue_recovery_outcome(Outcome())
+        harness.line.queue_recovery_writes_and_commands(Outcome())
         harness.core.deadline = seconds_since_boot() + 0.02
         harness.post(Outcome())
         await until(lambda: len(harness.core.events) == 2)
@@ -294,7 +294,7 @@ async def test_a_sooner_deadline_replaces_a_later_one() -> None:
 async def test_a_deadline_that_no_tick_moves_does_not_keep_the_loop_busy() -> None:
     async with running_pipeline() as harness:
         harness.core.deadline = seconds_since_boot() - 1
-        harness.line.queue_recovery_outcome(Outcome())
+        harness.line.queue_recovery_writes_and_commands(Outcome())
         began_s = seconds_since_boot()
         await until(lambda: len(harness.core.events) > 10)
         assert seconds_since_boot() - began_s > 0.2  # Load can only lengthen this time.
@@ -305,7 +305,7 @@ async def test_ticks_with_an_outcome_follow_each_other_immediately(monkeypatch: 
     async with running_pipeline() as harness:
         harness.core.deadline = seconds_since_boot() - 1
         harness.core.outcomes = [Outcome((), (ack(number),)) for number in range(100)]
-        harness.line.queue_recovery_outcome(Outcome())
+        harness.line.queue_recovery_writes_and_commands(Outcome())
         await until(lambda: len(harness.out) == 100)
         harness.core.deadline = None
 

@@ -12,7 +12,7 @@ import pytest
 from worker_harness import ref
 
 from sparkd.processes import control_dir
-from sparkd.processes.control_dir import create_and_lock, find_layout
+from sparkd.processes.control_dir import create_and_lock, find_worker_directories
 from sparkd.processes.files import Layout, Lock, State, WorkDirError, load_state, save_state
 from sparkd.processes.orphan_scan import restore_live_shim_files
 from sparkd.processes.runs import Run, ShimSpec
@@ -51,10 +51,10 @@ def who(work: Path, state_dir: Path | None = None) -> str:
 def test_control_directory_is_next_to_the_work_directory_and_survives_its_removal(tmp_path: Path) -> None:
     work = tmp_path / "spark/work"
     layout = used(work)
-    assert layout == find_layout(work) == Layout(work, tmp_path / "spark/work.sparkd")
+    assert layout == find_worker_directories(work) == Layout(work, tmp_path / "spark/work.sparkd")
     assert layout.control.stat().st_mode & 0o777 == 0o700
     shutil.rmtree(work)
-    assert find_layout(work) == layout
+    assert find_worker_directories(work) == layout
     assert who(work) == "worker-1" and (work / ".sparkd").resolve() == layout.control
 
 
@@ -87,7 +87,7 @@ def test_unwritable_parent_falls_back_to_the_home_directory_permanently(tmp_path
     assert layout.control.parent == home and layout.control.name.startswith("work-")
     in_the_way.unlink()
     shutil.rmtree(tmp_path / "work")
-    assert who(tmp_path / "work") == "worker-1" and find_layout(tmp_path / "work") == layout
+    assert who(tmp_path / "work") == "worker-1" and find_worker_directories(tmp_path / "work") == layout
 
 
 def test_error_names_the_state_dir_key_if_no_location_is_usable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -106,7 +106,7 @@ def test_state_dir_key_moves_the_control_directory_in_both_directions(tmp_path: 
     for state_dir in (tmp_path / "one", tmp_path / "two", None, tmp_path / "one"):
         assert who(work, state_dir) == "worker-1"
         assert (beside / "state.json").exists() and (work / ".sparkd/state.json").exists()  # The old paths still work.
-        assert state_dir is None or find_layout(work, state_dir).control.parent == state_dir
+        assert state_dir is None or find_worker_directories(work, state_dir).control.parent == state_dir
 
 
 @pytest.mark.parametrize("exchange", [True, False])
@@ -134,14 +134,16 @@ def test_legacy_control_directory_that_cannot_be_moved_is_used_in_place(tmp_path
     old = earlier(work)
     (tmp_path / "work.sparkd").touch()
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "work.sparkd"))
-    assert who(work) == "worker-0" and find_layout(work) == old
+    assert who(work) == "worker-0" and find_worker_directories(work) == old
     shutil.rmtree(work)
-    control_dir.restore_work_dir(old)
+    control_dir.recreate_work_dir_and_symlink(old)
     old.create_directories()
     assert old.control.is_dir() and not old.control.is_symlink()
     (tmp_path / "work.sparkd").unlink()
     save_state(old, State("worker-0"))
-    assert who(work) == "worker-0" and find_layout(work).control == tmp_path / "work.sparkd"  # The move succeeds at the next start.
+    assert (
+        who(work) == "worker-0" and find_worker_directories(work).control == tmp_path / "work.sparkd"
+    )  # The move succeeds at the next start.
 
 
 def test_most_recently_used_control_directory_wins(tmp_path: Path) -> None:
@@ -168,7 +170,7 @@ def test_move_to_another_file_system_keeps_a_live_shim(tmp_path: Path) -> None:
         argv = ("/bin/sh", "-c", "while [ ! -e go ]; do sleep 0.02; done; exit 5")
         directory = old.process_work_dir("driver-1", 1)
         assert await run.start(ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, directory, 1000, 1, 1.0)) is None
-        assert await run.read_exit_or_attach() is None
+        assert await run.read_exit_or_start_monitoring() is None
         run.close()
         layout, lock = create_and_lock(tmp_path / "work", state_dir)
         assert layout.control.parent == state_dir and load_state(layout) == State("worker-0")
@@ -177,7 +179,7 @@ def test_move_to_another_file_system_keeps_a_live_shim(tmp_path: Path) -> None:
             Lock(layout)
         restore_live_shim_files(layout)
         again = Run(layout.attempt_control_dir(ref()) / "1-1")
-        assert await again.read_exit_or_attach() is None
+        assert await again.read_exit_or_start_monitoring() is None
         (directory / "go").touch()
         assert (await again.wait_for_exit()).code == 5
         lock.release_lock()
@@ -192,7 +194,7 @@ def test_hosts_that_share_a_home_directory_use_separate_control_directories(tmp_
     places = []
     for machine in (b"one", b"other"):
         monkeypatch.setattr(control_dir, "_read_machine_id", lambda machine=machine: machine)
-        places.append(find_layout(tmp_path / "work", tmp_path / "home").control)
+        places.append(find_worker_directories(tmp_path / "work", tmp_path / "home").control)
     assert len(set(places)) == 2
 
 
@@ -200,7 +202,7 @@ def test_interrupted_move_is_retried(tmp_path: Path) -> None:
     earlier(tmp_path / "work")
     (tmp_path / "work.sparkd").symlink_to(tmp_path / "work.sparkd")
     assert who(tmp_path / "work") == "worker-0"
-    assert find_layout(tmp_path / "work").control == tmp_path / "work.sparkd"
+    assert find_worker_directories(tmp_path / "work").control == tmp_path / "work.sparkd"
 
 
 def test_directory_owned_by_another_user_is_not_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, home: Path) -> None:

@@ -11,7 +11,7 @@ import spark_homes
 
 from sparkd.config.files import parse_properties, split_argument_file
 from sparkd.core.values import DriverDescription, ProcessRef
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.disk import scratch
 from sparkd.processes.disk.retention import remove_expired_directories
 from sparkd.processes.files import Layout
@@ -248,7 +248,7 @@ def test_spark_home_symlink_is_resolved_once(tmp_path: Path) -> None:
 
 
 def layout_of(tmp_path: Path, *executors: int) -> Layout:
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     layout.create_directories()
     for number in executors:
         layout.attempt_control_dir(ProcessRef("executor", "app-1", number)).mkdir(parents=True)
@@ -256,7 +256,7 @@ def layout_of(tmp_path: Path, *executors: int) -> Layout:
 
 
 def test_directories_that_cannot_be_removed_are_remembered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     (layout.runs_dir / "app-1").mkdir(parents=True)
     (made,) = scratch.ensure_directories(layout, "app-1", [str(tmp_path / "disk")])
 

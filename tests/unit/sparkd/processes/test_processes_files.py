@@ -16,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sparkd.core.values import Epoch, ProcessRef
-from sparkd.processes.control_dir import create_and_lock, find_layout
+from sparkd.processes.control_dir import create_and_lock, find_worker_directories
 from sparkd.processes.disk.retention import remove_expired_directories
 from sparkd.processes.files import Layout, Lock, State, WorkDirError, encode_directory_name, load_state, save_state, write_private_json
 from sparkd.processes.launching.fetch import FetchError, fetch
@@ -181,7 +181,7 @@ def ended(layout: Layout, owner: str, number: int, age_s: float) -> Path:
 
 
 def test_cleanup_removes_only_old_directories_of_terminated_processes(tmp_path: Path) -> None:
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
     layout.create_directories()
     old, young = ended(layout, "driver-1", 1, 500), ended(layout, "driver-1", 2, 50)
     running = ended(layout, "driver-2", 1, 500)
@@ -195,7 +195,7 @@ def test_cleanup_removes_only_old_directories_of_terminated_processes(tmp_path: 
 
 
 def test_clean_up_follows_no_links(tmp_path: Path) -> None:
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     layout.create_directories()
     precious = tmp_path / "precious"
     precious.mkdir()
@@ -209,7 +209,7 @@ def test_clean_up_follows_no_links(tmp_path: Path) -> None:
 
 
 def test_work_directory_lock_is_exclusive(tmp_path: Path) -> None:
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
     layout.create_directories()
     lock = Lock(layout)
     with pytest.raises(WorkDirError, match=rf"another worker \(pid {os.getpid()}\) uses the work directory"):
@@ -219,7 +219,7 @@ def test_work_directory_lock_is_exclusive(tmp_path: Path) -> None:
 
 
 def test_state_round_trips_and_a_corrupt_file_is_an_error(tmp_path: Path) -> None:
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
     layout.create_directories()
     assert load_state(layout) is None
     state = State("worker-1", Epoch("c", 1 << 40), 7000)

@@ -12,7 +12,7 @@ from polling import DEADLINE_S
 from worker_harness import Master, settings, shell, until, working
 
 from sparkd.core.values import ProcessRef
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.disk import retention, scratch, working_files
 from sparkd.processes.disk.retention import MINIMUM, RESERVE, free_disk_space
 from sparkd.processes.files import Layout, write_private_json
@@ -52,7 +52,7 @@ def process(layout: Layout, ref: ProcessRef, ended_s: int) -> Path:
 def test_the_oldest_directories_go_only_if_that_is_enough(
     free: int, inodes: int, removed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     layout.create_directories()
     directories = [process(layout, ProcessRef("driver", f"driver-{9 - age}", 1), age) for age in range(3)]
     disk(monkeypatch, free, inodes)
@@ -63,7 +63,7 @@ def test_the_oldest_directories_go_only_if_that_is_enough(
 
 
 def test_the_largest_job_goes_first_and_unfetched_output_last_before_any_log(tmp_path, monkeypatch):
-    (layout := find_layout(tmp_path / "work")).create_directories()
+    (layout := find_worker_directories(tmp_path / "work")).create_directories()
     attempts = [("unfetched", 1), ("small", 1), ("fetched", 1), ("large", 1), ("large", 2)]
     unfetched, small, fetched, *large = directories = [process(layout, ProcessRef("driver", *one), age) for age, one in enumerate(attempts)]
     for directory, size, received in ((unfetched, 3 * SIZE, "out/part"), (fetched, SIZE // 2, "out")):
@@ -81,7 +81,7 @@ def test_the_largest_job_goes_first_and_unfetched_output_last_before_any_log(tmp
 
 
 def test_a_pass_measures_only_new_and_changed_directories(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     layout.create_directories()
     unchanged, changed = (process(layout, ProcessRef("driver", "driver-1", number), number) for number in (1, 2))
     disk(monkeypatch, 0)
@@ -98,7 +98,7 @@ def test_a_pass_measures_only_new_and_changed_directories(tmp_path: Path, monkey
 
 
 def test_running_work_and_unknown_files_stay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     layout.create_directories()
     driver = ProcessRef("driver", "driver-1", 1)
     running, executor = process(layout, driver, 0), process(layout, ProcessRef("executor", "app-1", 0), 1)

@@ -49,7 +49,7 @@ async def started(tmp_path: Path, unit: Unit, script: str, **fields) -> Run:
 
 async def ended(run: Run):
     async with asyncio.timeout(DEADLINE_S):
-        return await run.read_exit_or_attach() or await run.wait_for_exit()
+        return await run.read_exit_or_start_monitoring() or await run.wait_for_exit()
 
 
 @pytest.mark.parametrize(
@@ -183,9 +183,9 @@ async def test_a_run_has_logs_a_worker_url_and_an_exit_code(launcher, tmp_path):
 async def test_an_adopted_run_gets_sigterm_and_then_sigkill(launcher, tmp_path, trap, timeout_s, code):
     script = f"trap '{trap}' TERM; {DETACH}; while :; do sleep 0.05; done"
     run = Run((await started(tmp_path, Unit(launcher.socket), script, terminate_timeout_s=timeout_s)).control)
-    assert await run.read_exit_or_attach() is None
+    assert await run.read_exit_or_start_monitoring() is None
     await until((tmp_path / "pid").exists)
-    await until(lambda: not orphan_scan._is_about_to_start(run.control, run.shim_pid))
+    await until(lambda: not orphan_scan._is_shim_still_starting(run.control, run.shim_pid))
     run.terminate()
     exit_ = await ended(run)
     assert (exit_.code, exit_.killed) == (code, True) and detached_is_gone(tmp_path)
@@ -193,7 +193,7 @@ async def test_an_adopted_run_gets_sigterm_and_then_sigkill(launcher, tmp_path, 
 
 async def test_the_unit_is_killed_with_its_shim(launcher, tmp_path):
     run = await started(tmp_path, Unit(launcher.socket), f"{DETACH}; sleep 600")
-    assert await run.read_exit_or_attach() is None
+    assert await run.read_exit_or_start_monitoring() is None
     await until((tmp_path / "pid").exists)
     run.kill()
     assert "was killed" in (await ended(run)).lost

@@ -66,7 +66,7 @@ def test_a_rotation_between_the_steps_of_a_read_is_detected(tmp_path: Path, monk
 def test_rotation_continues_if_the_anchor_cannot_be_written(tmp_path: Path) -> None:
     log = shim.Log(str(tmp_path / "stdout"), 100, 2)
     log.append_to_log(OUTPUT[:450])
-    obstacle = Path(shim.log_anchor_path(log.path) + ".tmp")
+    obstacle = Path(shim.rotation_offset_file_path(log.path) + ".tmp")
     obstacle.mkdir()
     log.append_to_log(OUTPUT[450:550])
     assert_intact(tmp_path, 2, 550)

@@ -25,7 +25,7 @@ def _soon(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def found(control: Path) -> Exit | None:
     async def look() -> Exit | None:
-        return await asyncio.wait_for(Run(control).read_exit_or_attach(), DEADLINE_S)
+        return await asyncio.wait_for(Run(control).read_exit_or_start_monitoring(), DEADLINE_S)
 
     return asyncio.run(look())
 
@@ -52,7 +52,7 @@ def test_find_waits_for_a_shim_that_has_just_taken_its_lock(tmp_path: Path, monk
     fcntl.flock(fd, fcntl.LOCK_EX)
 
     async def history() -> None:
-        looking = asyncio.create_task(Run(tmp_path).read_exit_or_attach())
+        looking = asyncio.create_task(Run(tmp_path).read_exit_or_start_monitoring())
         await asyncio.sleep(0.1)
         assert not looking.done()
         (tmp_path / "exit.json").write_text(json.dumps({"exit_code": 3}))

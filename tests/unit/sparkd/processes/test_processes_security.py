@@ -159,7 +159,7 @@ async def test_the_shim_of_an_authenticating_process_refuses_connections(tmp_pat
     argv = ("/bin/sh", "-c", "echo $1 > url.tmp; mv url.tmp url; exec sleep 1000", "sh", "{{WORKER_URL}}")
     run = Run(tmp_path / "1-1")
     spec = ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, tmp_path, 1 << 20, 1, 1.0, worker_url=True, authenticated=True)
-    assert await run.start(spec) is None and await run.read_exit_or_attach() is None
+    assert await run.start(spec) is None and await run.read_exit_or_start_monitoring() is None
     try:
         await until((tmp_path / "url").exists)
         address = ("127.0.0.1", int((tmp_path / "url").read_text().rpartition(":")[2]))

@@ -36,7 +36,7 @@ def shell(tmp_path: Path, script: str, **other: object) -> ShimSpec:
 async def ran(tmp_path: Path, what: ShimSpec) -> Exit:
     run = Run(tmp_path / "1-1")
     await run.start(what)
-    return await run.read_exit_or_attach() or await run.wait_for_exit()
+    return await run.read_exit_or_start_monitoring() or await run.wait_for_exit()
 
 
 def number_in(path: Path) -> int:
@@ -71,7 +71,7 @@ async def test_terminate_kills_all_descendants(tmp_path: Path) -> None:
     script = "sleep 1000 & echo $! > a; setsid sh -c 'echo $$ > b; exec sleep 1000' & (trap '' TERM; echo $$; sleep 1000) & wait"
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, script, terminate_timeout_s=0.3))
-    assert await run.read_exit_or_attach() is None
+    assert await run.read_exit_or_start_monitoring() is None
     pids = [await until(lambda name=name: number_in(tmp_path / "work" / name)) for name in ("a", "b")]  # type: ignore[misc]
     run.terminate()
     exit_ = await run.wait_for_exit()
@@ -82,7 +82,7 @@ async def test_terminate_kills_all_descendants(tmp_path: Path) -> None:
 async def test_command_that_ignores_sigterm_is_killed_after_the_timeout(tmp_path: Path) -> None:
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, "trap '' TERM; echo $$ > pid; while :; do sleep 0.05; done", terminate_timeout_s=0.2))
-    assert await run.read_exit_or_attach() is None
+    assert await run.read_exit_or_start_monitoring() is None
     pid = await until(lambda: number_in(tmp_path / "work/pid"))
     run.terminate()
     exit_ = await run.wait_for_exit()
@@ -99,7 +99,7 @@ def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_path: Pat
 async def test_stopped_process_can_be_terminated(tmp_path: Path) -> None:
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, "kill -STOP $$; exit 1"))
-    assert await run.read_exit_or_attach() is None and run.started is not None
+    assert await run.read_exit_or_start_monitoring() is None and run.started is not None
     pid = run.started.pid
     await until(lambda: shim.read_proc_stat_fields(pid)[0] == "T")
     run.terminate()
@@ -159,7 +159,7 @@ def test_a_log_that_cannot_be_written_does_not_stop_the_command(tmp_path: Path) 
 async def test_shim_uses_little_memory(tmp_path: Path) -> None:
     run = Run(tmp_path / "1-1")
     await run.start(order(tmp_path, "sleep", "1000"))
-    assert await run.read_exit_or_attach() is None and run.started is not None
+    assert await run.read_exit_or_start_monitoring() is None and run.started is not None
     ratio = memory_ratio(run.started.keeper_pid)
     run.terminate()
     await run.wait_for_exit()
@@ -171,11 +171,11 @@ async def test_new_worker_adopts_the_run_and_gets_its_exit(tmp_path: Path) -> No
     await first.start(shell(tmp_path, "while [ ! -e go ]; do sleep 0.02; done; exit 9"))
     first.close()
     second = Run(tmp_path / "1-1")
-    assert await second.read_exit_or_attach() is None
+    assert await second.read_exit_or_start_monitoring() is None
     (tmp_path / "work/go").touch()
     assert (await second.wait_for_exit()).code == 9
     third = Run(tmp_path / "1-1")
-    found = await third.read_exit_or_attach()
+    found = await third.read_exit_or_start_monitoring()
     assert found is not None and found.code == 9
 
 
@@ -192,7 +192,7 @@ async def test_shim_survives_its_parent(tmp_path: Path) -> None:
     os.killpg(parent.pid, signal.SIGKILL)
     parent.wait()
     run = Run(tmp_path / "1-1")
-    assert await run.read_exit_or_attach() is None and run.started is not None
+    assert await run.read_exit_or_start_monitoring() is None and run.started is not None
     assert is_running(run.started.pid) and shim.read_proc_stat_fields(run.started.keeper_pid)[3] != str(parent.pid)
     run.terminate()
     assert (await run.wait_for_exit()).killed
@@ -201,20 +201,20 @@ async def test_shim_survives_its_parent(tmp_path: Path) -> None:
 async def test_killed_shim_is_detected_and_its_orphans_are_killed(tmp_path: Path) -> None:
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, "sleep 1000 & echo $! > pid; wait"))
-    assert await run.read_exit_or_attach() is None and run.started is not None
+    assert await run.read_exit_or_start_monitoring() is None and run.started is not None
     orphan = await until(lambda: number_in(tmp_path / "work/pid"))
     os.kill(run.started.keeper_pid, signal.SIGKILL)
     exit_ = await run.wait_for_exit()
     assert exit_.code is None and "was killed" in exit_.lost
     await until(lambda: not is_running(orphan) and run.started is not None and not is_running(run.started.pid))
-    again = await Run(tmp_path / "1-1").read_exit_or_attach()
+    again = await Run(tmp_path / "1-1").read_exit_or_start_monitoring()
     assert again is not None and again.lost == exit_.lost
 
 
 async def test_run_marked_never_started_cannot_start_later(tmp_path: Path) -> None:
     (tmp_path / "launch.json").touch()  # The worker writes this file before any run.
     run = Run(tmp_path / "1-1")
-    exit_ = await run.read_exit_or_attach()
+    exit_ = await run.read_exit_or_start_monitoring()
     assert exit_ is not None and exit_.error == NEVER
     failed = await run.start(shell(tmp_path, "touch ran"))
     assert failed is not None and "started or given up before" in failed.error
@@ -226,7 +226,7 @@ def test_run_from_a_previous_boot_is_lost_and_no_process_is_signalled(tmp_path: 
     started = {"pid": os.getpid(), "start": 1, "boot_id": "another", "keeper_pid": os.getpid(), "keeper_start": 1, "started_ms": 5}
     (tmp_path / "1-1/started.json").write_text(json.dumps(started))
     monkeypatch.setattr(os, "kill", lambda *_: pytest.fail("a pid of another boot was signalled"))
-    exit_ = asyncio.run(Run(tmp_path / "1-1").read_exit_or_attach())
+    exit_ = asyncio.run(Run(tmp_path / "1-1").read_exit_or_start_monitoring())
     assert exit_ is not None and "host was restarted" in exit_.lost
 
 
@@ -241,7 +241,7 @@ def test_corrupt_exit_file_is_reported_as_lost(tmp_path: Path) -> None:
     (tmp_path / "1-1").mkdir()
     for text in ("{", "[]", '{"exit_code": 1', '"x"'):
         (tmp_path / "1-1/exit.json").write_text(text)
-        exit_ = asyncio.run(Run(tmp_path / "1-1").read_exit_or_attach())
+        exit_ = asyncio.run(Run(tmp_path / "1-1").read_exit_or_start_monitoring())
         assert exit_ is not None and "cannot be read" in exit_.lost
 
 
@@ -249,14 +249,14 @@ def test_error_code_of_legacy_exit_files_is_derived_from_the_message(tmp_path: P
     texts = {"cannot write /work: No space left on device": UNWRITABLE, NEVER: NEVER_STARTED, "cannot run x: No such file or directory": ""}
     for text, code in texts.items():
         (tmp_path / "exit.json").write_text(json.dumps({"error": text, "killed": False, "started_ms": 1, "ended_ms": 2}))
-        exit_ = asyncio.run(Run(tmp_path).read_exit_or_attach())
+        exit_ = asyncio.run(Run(tmp_path).read_exit_or_start_monitoring())
         assert exit_ is not None and (exit_.error, exit_.error_code) == (text, code)
 
 
 async def test_unwritable_directory_is_reported_immediately(tmp_path: Path) -> None:
     (tmp_path / "work").write_text("in the way")
     run = Run(tmp_path / "1-1")
-    for exit_ in (await run.start(shell(tmp_path, "exit 0")), await run.read_exit_or_attach()):
+    for exit_ in (await run.start(shell(tmp_path, "exit 0")), await run.read_exit_or_start_monitoring()):
         assert exit_ is not None and exit_.error.startswith("cannot write") and exit_.error_code == UNWRITABLE
 
 
@@ -271,7 +271,7 @@ def test_preforked_shim_waits_for_its_spec_and_is_used_once(tmp_path: Path) -> N
     async def history(name: str) -> int | None:
         run = Run(tmp_path / name)
         assert await run.start(shell(tmp_path, "exit 7"), spare) is None
-        return (await run.read_exit_or_attach() or await run.wait_for_exit()).code
+        return (await run.read_exit_or_start_monitoring() or await run.wait_for_exit()).code
 
     assert asyncio.run(history("1-1")) == 7
     assert spare._waiting is None and waiting.poll() == 0
@@ -314,14 +314,16 @@ async def test_shim_continues_if_its_response_is_not_read(tmp_path: Path, monkey
     def unheard(_: ShimLauncher, spec: Path) -> str:
         subprocess.run([sys.executable, "-I", "-S", shim.__file__, str(spec)], stdout=writer, stderr=subprocess.DEVNULL, check=False)
         os.close(writer)
-        while not (spec.parent / "started.json").exists():  # An earlier `read_exit_or_attach` would mark the run as never started.
+        while not (
+            spec.parent / "started.json"
+        ).exists():  # An earlier `read_exit_or_start_monitoring` would mark the run as never started.
             time.sleep(0.01)
         return "started"
 
     monkeypatch.setattr(ShimLauncher, "start_shim", unheard)
     run = Run(tmp_path / "1-1")
     assert await run.start(shell(tmp_path, "exit 3")) is None
-    assert (await run.read_exit_or_attach() or await run.wait_for_exit()).code == 3
+    assert (await run.read_exit_or_start_monitoring() or await run.wait_for_exit()).code == 3
 
 
 def test_preforked_shim_exits_with_its_worker() -> None:
@@ -340,7 +342,7 @@ async def test_the_previous_release_can_start_and_find_current_shims(tmp_path: P
     """After an in-place upgrade, an old worker still runs keeper.py and searches command lines for that name."""
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, "sleep 1000"))
-    assert await run.read_exit_or_attach() is None and run.started is not None
+    assert await run.read_exit_or_start_monitoring() is None and run.started is not None
     assert b"/keeper.py\0-\0keeper.py\0" in Path(f"/proc/{run.started.keeper_pid}/cmdline").read_bytes()
     run.kill()
     await run.wait_for_exit()
@@ -350,7 +352,7 @@ async def test_the_previous_release_can_start_and_find_current_shims(tmp_path: P
     command = [sys.executable, "-I", "-S", str(Path(shim.__file__).with_name("keeper.py"))]
     assert subprocess.run(command, input=bytes(again), capture_output=True, check=True).stdout == b"started\n"
     old = Run(again.parent)
-    assert (await old.read_exit_or_attach() or await old.wait_for_exit()).code == 5
+    assert (await old.read_exit_or_start_monitoring() or await old.wait_for_exit()).code == 5
 
 
 def with_shutdown_hook(tmp_path: Path, hook_s: int) -> ShimSpec:
@@ -386,7 +388,7 @@ def test_a_python_drivers_jvm_gets_time_to_exit_before_sigterm(monkeypatch: pyte
 async def test_a_kill_request_limits_the_shutdown_hooks_to_the_grace_period(tmp_path: Path) -> None:
     run = Run(tmp_path / "1-1")
     await run.start(with_shutdown_hook(tmp_path, 25))
-    assert await run.read_exit_or_attach() is None
+    assert await run.read_exit_or_start_monitoring() is None
     await until((tmp_path / "work/stopping").exists)
     run.terminate()
     exit_ = await run.wait_for_exit()

@@ -55,7 +55,7 @@ async def shim(tmp_path: Path) -> AsyncIterator[tuple[Run, int]]:
     argv = ("/bin/sh", "-c", script, "sh", "{{WORKER_URL}}")
     run = Run(tmp_path / "1-1")
     assert await run.start(ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, tmp_path / "work", 1 << 20, 1, 1.0, worker_url=True)) is None
-    assert await run.read_exit_or_attach() is None
+    assert await run.read_exit_or_start_monitoring() is None
     try:
         await until((tmp_path / "work/url").exists)
         url = (tmp_path / "work/url").read_text().strip()

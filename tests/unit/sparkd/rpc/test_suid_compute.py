@@ -10,7 +10,7 @@ from suid_classes import EXPECTED, NAMES, class_file, compiled
 from sparkd.rpc.java.graph import Field
 from sparkd.rpc.suid import compute
 from sparkd.rpc.suid.classfile import ClassFile, parse
-from sparkd.rpc.suid.compute import ClassInfo, Unresolved, compute_class_info, compute_suid, declared_suid
+from sparkd.rpc.suid.compute import ClassInfo, Unresolved, compute_class_info, compute_default_suid, declared_suid
 from sparkd.rpc.suid.tables import load_jdk_table
 
 
@@ -31,12 +31,12 @@ def test_result_matches_java(name: str) -> None:
 
 def test_members_that_affect_the_suid() -> None:
     cls = parse(compiled("Plain"))
-    suid = compute_suid(cls)
+    suid = compute_default_suid(cls)
     assert suid == 484403692655183282
-    counted = [field.name for field in cls.fields if compute_suid(without(cls, field.name, "fields")) != suid]
+    counted = [field.name for field in cls.fields if compute_default_suid(without(cls, field.name, "fields")) != suid]
     assert sorted(counted) == ["alpha", "bytes", "counted", "made", "name", "table", "zebra"]  # Private static/transient are excluded.
     methods = {method.name for method in cls.methods}
-    counted = [name for name in methods if compute_suid(without(cls, name, "methods")) != suid]
+    counted = [name for name in methods if compute_default_suid(without(cls, name, "methods")) != suid]
     assert sorted(counted) == ["<clinit>", "<init>", "compareTo", "nativeOne", "run", "strict"]  # Private methods are excluded.
 
 
@@ -49,7 +49,7 @@ def without(cls: ClassFile, name: str, kind: str) -> ClassFile:
 def test_the_order_of_members_and_interfaces_does_not_matter() -> None:
     cls = parse(compiled("Plain"))
     turned = dataclasses.replace(cls, fields=cls.fields[::-1], methods=cls.methods[::-1], interfaces=cls.interfaces[::-1])
-    assert compute_suid(turned) == compute_suid(cls)
+    assert compute_default_suid(turned) == compute_default_suid(cls)
     assert compute_class_info(turned, find, load_jdk_table()) == EXPECTED["Plain"]
 
 

@@ -31,7 +31,7 @@ MOMENT = cron.to_local_time("Europe/Berlin", 1806274800)
     ],
 )
 def test_a_placeholder_is_filled(argument, expected):
-    assert placeholders.validate_placeholders([argument]) == ""
+    assert placeholders.find_placeholder_error([argument]) == ""
     assert placeholders.fill_placeholders([argument], DAY, MOMENT) == (expected,)
 
 
@@ -39,7 +39,7 @@ def test_a_placeholder_is_filled(argument, expected):
     "argument", ['{"scheduled": true}', '{ "scheduled_date": 1 }', "{scheduler}", "{schedule: daily}", "${SPARKD_SCHEDULED_DATE}", "{}"]
 )
 def test_other_braces_stay_text(argument):
-    assert placeholders.validate_placeholders([argument]) == ""
+    assert placeholders.find_placeholder_error([argument]) == ""
     assert placeholders.fill_placeholders([argument], DAY, MOMENT) == (argument,)
 
 
@@ -54,13 +54,13 @@ def test_other_braces_stay_text(argument):
     ],
 )
 def test_a_near_miss_is_rejected(argument):
-    assert "the placeholder" in placeholders.validate_placeholders(["load", argument])
+    assert "the placeholder" in placeholders.find_placeholder_error(["load", argument])
 
 
 @given(st.lists(st.sampled_from(["{", "}", "$", " ", "scheduled_date", "-1", ":", "%Y", "%", "a", '"']), max_size=12))
 def test_no_accepted_argument_keeps_the_start_of_a_placeholder(parts):
     argument = "".join(parts)
-    if not placeholders.validate_placeholders([argument]):
+    if not placeholders.find_placeholder_error([argument]):
         assert "{scheduled_date" not in placeholders.fill_placeholders([argument], DAY, MOMENT)[0]
 
 

@@ -97,7 +97,7 @@ def expire_uploads(directory):
     """Delete the expired files as a master does whose leader lists no file as used."""
     for path in directory.glob("*"):
         os.utime(path, (0, 0))
-    store.Store(directory, UploadSettings()).record_refresh_and_delete_expired()
+    store.Store(directory, UploadSettings()).rescan_and_delete_expired_files()
 
 
 @pytest.mark.parametrize("hard_links", [True, False])
@@ -114,7 +114,7 @@ def test_files_and_records_outlast_the_expiry_of_the_uploads(world, monkeypatch,
     world.stop()
     expire_uploads(world.directory / "m0/uploads")
     assert names_of_file(world) == [store.PINS]
-    assert not backup.report_missing_uploads(world.backup(), store.stored_hashes(world.directory / "m0/uploads"))
+    assert not backup.describe_missing_uploads(world.backup(), store.stored_hashes(world.directory / "m0/uploads"))
     world.start()
     assert world.at("12:00", day=4) == ([] if paused else [time_of("02:00", 4)])
     download(world)
@@ -159,7 +159,7 @@ def test_one_copy_suffices_with_one_master(refreshing, world):
 
 def test_a_schedule_on_blank_masters_is_reported_and_a_deployment_repairs_it(refreshing, world):
     deploy_file(world)
-    assert "nightly" in backup.report_missing_uploads(world.backup(), set())[0]
+    assert "nightly" in backup.describe_missing_uploads(world.backup(), set())[0]
     world.stop()
     world.start("blank")
     until(lambda: world.problems() == {"schedule_files": True})
@@ -212,7 +212,7 @@ def test_the_other_limits(world, monkeypatch):
         world.deploy(name="second")
     assert world.deploy()["healthy"]
     owned = replace(world.leader.cluster().schedules["nightly"], owner="ada", uploads=(Upload("file", "a", DIGEST, 51),))
-    assert "ada's schedules" in limits.validate_schedule_limits(owned, {}, UploadSettings(), user_share_bytes=100, state_bytes=1 << 20)
+    assert "ada's schedules" in limits.schedule_limit_error(owned, {}, UploadSettings(), user_share_bytes=100, state_bytes=1 << 20)
 
 
 @pytest.mark.parametrize("extra", [False, True], ids=["the default Python", "an additional Python"])

@@ -67,7 +67,7 @@ def test_a_driver_is_shown_without_secrets(url: str) -> None:
         record,
     )
     assert "hidden" not in str(shown) and "aGlkZGVu" not in str(record)
-    assert "hidden" not in artifacts.redact_logins(f"pip cannot get {url} from the index") + artifacts.strip_url_secrets(url)
+    assert "hidden" not in artifacts.redact_url_credentials(f"pip cannot get {url} from the index") + artifacts.strip_url_secrets(url)
 
 
 @pytest.mark.parametrize("url", ["file://ada:hidden@h/job.py?hidden", "https://ada:[hidden]@127.0.0.1/job.py", "s3a://a:hidden/x@b/job.py"])

@@ -41,7 +41,7 @@ def test_version_is_read_only_with_trusted_certificates(
             await secure.start()
             async with asyncio.timeout(60):
                 port = plain.port if redirected else secure.port
-                return await driver_page.version_from_web_ui("127.0.0.1", port, ("3.4", "3.5"), tls, not redirected)
+                return await driver_page.fetch_spark_version_from_web_ui("127.0.0.1", port, ("3.4", "3.5"), tls, not redirected)
         finally:
             await runner.cleanup()
 

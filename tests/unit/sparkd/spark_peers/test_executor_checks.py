@@ -29,7 +29,7 @@ class Driver:
 
 async def posted_events(drivers):
     master = mock.Mock()
-    master.cluster().executors_to_check.return_value = {app_id: [7] for app_id in drivers}
+    master.cluster().executors_needing_liveness_check.return_value = {app_id: [7] for app_id in drivers}
     await ExecutorChecks(master, drivers.get).report_missing_executors()
     return [call.args[0] for call in master.post_event.call_args_list]
 

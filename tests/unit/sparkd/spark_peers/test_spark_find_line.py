@@ -231,4 +231,4 @@ async def test_next_leader_continues_version_detection(harness: GatewayHarness, 
 
 @pytest.mark.parametrize(("url", "port"), [("http://h:4040", 4040), ("http://h", 80), ("https://h:1", 0), ("", 0), ("http://h:x", 0)])
 def test_port_of_web_ui_url(url: str, port: int) -> None:
-    assert driver_page.web_ui_port(url) == port
+    assert driver_page.queryable_web_ui_port(url) == port

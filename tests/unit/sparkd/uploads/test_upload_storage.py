@@ -190,7 +190,7 @@ def test_only_files_that_the_last_refresh_did_not_name_make_space(tmp_path):
     with pytest.raises(store.NoSpace):  # A master that has just started does not know which files are in use.
         files.make_space(1)
     assert files.touch_and_find_missing({"used": 10, "absent": 1}) == {"absent": 1}
-    files.record_refresh_and_delete_expired()
+    files.rescan_and_delete_expired_files()
     with pytest.raises(store.NoSpace):
         files.make_space(21)
     files.begin_upload("a", 10)
@@ -302,7 +302,7 @@ async def test_special_characters_in_a_directory_are_not_part_of_a_file_list(mas
 def test_a_full_store_explains_that_recently_used_files_count(tmp_path):
     (tmp_path / "recent").write_bytes(bytes(10))
     files = store.Store(tmp_path, UploadSettings(10, 10, 0))
-    files.record_refresh_and_delete_expired()
+    files.rescan_and_delete_expired_files()
     with pytest.raises(store.NoSpace, match="used in the last 3 minutes"):
         files.make_space(1)
 
@@ -322,7 +322,7 @@ def test_saving_a_log_does_not_slow_down_as_the_store_grows(tmp_path: Path, spar
     def cost(count: int) -> int:
         old_files(tmp_path / str(count), count)
         files = store.Store(tmp_path / str(count), UploadSettings(10, 10 * count + spare_bytes, 0))
-        files.record_refresh_and_delete_expired()
+        files.rescan_and_delete_expired_files()
         counted = steps(lambda: [files.store_bytes(b"%010d" % number) for number in range(5)])
         assert len(list(files.directory.iterdir())) == count + (5 if spare_bytes else 0)
         return counted
@@ -333,7 +333,7 @@ def test_saving_a_log_does_not_slow_down_as_the_store_grows(tmp_path: Path, spar
 def test_each_stored_file_counts_once_toward_the_quota(tmp_path: Path) -> None:
     (unused,) = old_files(tmp_path, 1)
     files = store.Store(tmp_path, UploadSettings(10, 30, 0))
-    files.record_refresh_and_delete_expired()
+    files.rescan_and_delete_expired_files()
     files.store_bytes(b"a" * 10)
     files.store_bytes(b"a" * 10)
     files.begin_upload("aborted", 10).write_chunk(bytes(5))
@@ -349,7 +349,7 @@ def test_each_stored_file_counts_once_toward_the_quota(tmp_path: Path) -> None:
 def test_changes_after_the_last_scan_neither_lose_a_used_file_nor_reject_a_new_file(tmp_path: Path) -> None:
     used, unused = old_files(tmp_path, 2)
     files = store.Store(tmp_path, UploadSettings(10, 20, 0))
-    files.record_refresh_and_delete_expired()
+    files.rescan_and_delete_expired_files()
     files.touch_and_find_missing({used.name: 10})
     first = tmp_path / files.store_bytes(b"a" * 10)
     assert used.exists() and not unused.exists()
@@ -363,7 +363,7 @@ def test_a_refresh_deletes_expired_files_and_counts_the_files_of_another_master(
     files = store.Store(tmp_path, UploadSettings(10, 20, 0))
     files.make_space(1)
     (tmp_path / "other").write_bytes(bytes(20))
-    files.record_refresh_and_delete_expired()
+    files.rescan_and_delete_expired_files()
     assert not expired.exists()
     with pytest.raises(store.NoSpace):
         files.make_space(1)

@@ -14,7 +14,7 @@ import pytest
 from worker_harness import Master, Separate, ref, settings, shell, until, working
 
 from sparkd.processes import identity, shim
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.disk import retention, scratch, staged_files_sweep
 from sparkd.processes.files import Origin, WorkDirError
 from sparkd.worker.daemon import Worker
@@ -60,7 +60,7 @@ async def test_which_changes_keep_the_id(tmp_path: Path, monkeypatch: pytest.Mon
     monkeypatch.setenv("SPARK_HA_NAMES_FILE", str(names))
     monkeypatch.setenv("SPARK_HA_INVENTORY_NAME", "a")
     async with working(replace(given, id_pattern="original-%s-%s-%d")) as original:
-        state = find_layout(given.work_dir).state_file
+        state = find_worker_directories(given.work_dir).state_file
     for change in changes.split():
         {
             "address": lambda: None,
@@ -81,7 +81,7 @@ async def test_job_directories_are_cleaned_up_after_the_identity_is_discarded(tm
         first = await master.registered()
         master.launch(shell("echo 42 > result"))
         await master.report("FINISHED")
-        layout = find_layout(given.work_dir)
+        layout = find_worker_directories(given.work_dir)
         await until(lambda: not scratch.recorded_directories(layout, ref().owner))
     monkeypatch.setattr(shim, "boot_id", lambda: "next")
     monkeypatch.setattr(socket, "gethostname", lambda: "other")
@@ -111,4 +111,4 @@ async def test_a_name_that_does_not_resolve_discards_nothing(tmp_path: Path, mon
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_: [])
     with pytest.raises(WorkDirError, match="cannot listen"):
         Worker(given)
-    assert find_layout(given.work_dir).state_file.exists()
+    assert find_worker_directories(given.work_dir).state_file.exists()

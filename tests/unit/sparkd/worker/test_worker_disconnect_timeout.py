@@ -12,7 +12,7 @@ from worker_harness import Master, command, ref, settings, until, working
 from sparkd.core.features import DISCONNECT_TIMEOUTS
 from sparkd.core.values import Epoch
 from sparkd.processes import contact, files, shim
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.runs import DisconnectTimeout, Run, ShimSpec
 from sparkd.rpc import messages as wire
 from sparkd.util.clock import seconds_since_boot
@@ -114,8 +114,8 @@ def test_a_time_in_the_future_does_not_postpone_the_deadline(tmp_path):
 
 def test_an_echo_from_before_a_reboot_is_ignored(tmp_path, monkeypatch):
     monkeypatch.setenv("RUNTIME_DIRECTORY", str(tmp_path / "run"))
-    record = contact.Contact(find_layout(tmp_path / "work"))
-    sent_s = record.record_heartbeat_sent()
+    record = contact.Contact(find_worker_directories(tmp_path / "work"))
+    sent_s = record.record_heartbeat_send_time()
     record.record_heartbeat_echo(sent_s - 1, [ref()])
     assert not list((tmp_path / "run").iterdir())
     record.record_heartbeat_echo(sent_s, [ref()])
@@ -133,7 +133,7 @@ async def test_a_worker_without_a_private_directory_does_not_offer_the_feature(t
 
 
 def test_a_new_leaders_epoch_needs_no_free_disk_space(tmp_path, monkeypatch):
-    layout, write = find_layout(tmp_path / "work"), os.write
+    layout, write = find_worker_directories(tmp_path / "work"), os.write
     layout.create_directories()
     files.save_state(layout, files.State("worker"))
 

@@ -10,7 +10,7 @@ import spark_homes
 from worker_harness import Master, settings, until, working
 
 from sparkd.core.values import ApplicationDescription, ProcessRef
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.rpc import messages as wire
 from sparkd.settings import LogLimits, WorkerSettings
 
@@ -84,7 +84,7 @@ async def test_executors_use_separate_log_limits(tmp_path: Path) -> None:
         await master.registered()
         launch(master, spark_homes.application("4.0"))
         await master.report("RUNNING", REF)
-        (spec,) = find_layout(tmp_path / "work").runs_dir.glob("app-1/e0/*/spec.json")
+        (spec,) = find_worker_directories(tmp_path / "work").runs_dir.glob("app-1/e0/*/spec.json")
         found = json.loads(spec.read_text())
         assert (found["log_max_bytes"], found["log_keep"], found["log_interval_s"]) == (90_000, 7, 3600)
     await master.stop()
@@ -100,7 +100,7 @@ async def test_executor_survives_a_worker_restart_during_which_its_application_f
         directory = tmp_path / "work/app-1/0"
         await until(lambda: reported(directory / "arguments"))
         master.send(wire.ForgetApplication(master.epoch, "app-1"))
-        await until(lambda: list(find_layout(tmp_path / "work").runs_dir.glob("*/over")))
+        await until(lambda: list(find_worker_directories(tmp_path / "work").runs_dir.glob("*/over")))
     environment = dict(line.split("=", 1) for line in reported(directory / "environment") if "=" in line)
     scratch = Path(environment["SPARK_EXECUTOR_DIRS"])
     assert scratch.is_dir()

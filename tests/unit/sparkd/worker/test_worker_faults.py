@@ -10,7 +10,7 @@ import pytest
 from worker_harness import Master, ref, settings, shell, until, working
 
 from sparkd.core.values import Epoch
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import Layout, State, load_state, save_state
 from sparkd.rpc import messages as wire
 from sparkd.worker import daemon as module
@@ -37,7 +37,7 @@ async def test_concurrent_leaders_never_lower_the_stored_epoch(tmp_path: Path, m
         await asyncio.sleep(0.4)
         assert worker.epoch() == Epoch("c1", 7) and worker._leader is not None
         assert worker._leader.port == masters[1].port
-        stored = load_state(find_layout(tmp_path))
+        stored = load_state(find_worker_directories(tmp_path))
         assert stored is not None and stored.epoch == Epoch("c1", 7)
     for master in masters:
         await master.stop()
@@ -71,11 +71,11 @@ async def test_driver_does_not_run_twice_after_journal_loss(tmp_path: Path) -> N
         await master.registered()
         master.launch(shell("echo x >> ran; exit 4"))
         await master.report("FAILED")
-    find_layout(tmp_path).journal_file.unlink()
+    find_worker_directories(tmp_path).journal_file.unlink()
     async with working(settings(tmp_path, master.port)):
         assert (await master.registered(2)).processes == ()
         master.messages.clear()
         master.launch(shell("echo x >> ran; exit 4"))
         failed = await master.report("FAILED")
-        assert failed.exit_code == 4 and (find_layout(tmp_path).process_work_dir(ref().owner, 1) / "ran").read_text() == "x\n"
+        assert failed.exit_code == 4 and (find_worker_directories(tmp_path).process_work_dir(ref().owner, 1) / "ran").read_text() == "x\n"
     await master.stop()

@@ -92,9 +92,11 @@ async def test_an_unavailable_launcher_is_a_health_error(launcher, tmp_path, mon
 def test_an_oom_kill_names_its_cause(kind, oom, text):
     process = ActiveProcess(ProcessReport(ProcessRef(kind, "a", 1), "RUNNING", 1, 900))
     process = dataclasses.replace(process, description=DriverDescription("python")) if kind == "driver" else process
-    final = restart_policy.decide_after_exit(process, restart_policy.explain_oom_kill(process, Exit(0, oom=oom, peak_mb=899)), "")
+    final = restart_policy.decide_after_exit(process, restart_policy.add_oom_explanation(process, Exit(0, oom=oom, peak_mb=899)), "")
     assert final.message.startswith("exit code 137") and text in final.message and ("raise" in final.message) == (oom == "limit")
-    assert "peak" not in restart_policy.decide_after_exit(process, restart_policy.explain_oom_kill(process, Exit(0, oom=oom)), "").message
+    assert (
+        "peak" not in restart_policy.decide_after_exit(process, restart_policy.add_oom_explanation(process, Exit(0, oom=oom)), "").message
+    )
 
 
 async def test_umask_and_ulimit_reach_a_job_up_to_the_hard_limit(launcher, tmp_path):

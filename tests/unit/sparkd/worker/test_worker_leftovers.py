@@ -7,7 +7,7 @@ from worker_harness import Master, settings, shell, until, working
 
 from sparkd.commands.reset import reset_worker
 from sparkd.core.values import ProcessRef
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.disk import scratch
 
 
@@ -41,7 +41,7 @@ async def test_a_reset_worker_deletes_the_scratch_and_the_packages_of_its_old_jo
 
 
 async def test_a_registration_lists_the_applications_that_have_scratch(tmp_path):
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     layout.create_directories()
     for ref in (ProcessRef("executor", "app-1", 0), ProcessRef("executor", "app-2", 0), ProcessRef("driver", "driver-1", 1)):
         layout.attempt_control_dir(ref).mkdir(parents=True)

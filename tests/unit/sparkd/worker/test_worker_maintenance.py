@@ -14,7 +14,7 @@ from sparkd.core.entities import Worker
 from sparkd.core.values import ProcessRef, WorkerInfo
 from sparkd.core.workers import DRAINED_S
 from sparkd.processes import drain_file
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import Layout
 from sparkd.rpc import messages as wire
 from sparkd.worker import daemon as module
@@ -28,15 +28,15 @@ async def test_drain_persists_across_restarts_until_undone(tmp_path: Path, monke
         assert not (await master.registered()).worker.drained
         master.launch(shell("touch begun; sleep 60"))
         await until((tmp_path / "driver-1/1/begun").exists)
-        drain_file.write_mode(find_layout(tmp_path), "out")
+        drain_file.write_maintenance_mode(find_worker_directories(tmp_path), "out")
         reported = (await master.registered(2)).worker
         assert (reported.drained, reported.decommissioned, worker.state()) == (True, True, "DECOMMISSIONED")
         assert [report.state for report in worker.running_processes()] == ["RUNNING"]  # A drain does not stop running processes.
     async with working(given) as worker:
         assert (await master.registered(3)).worker.drained  # The first registration already reports the drain.
-        drain_file.write_mode(find_layout(tmp_path), "end")
+        drain_file.write_maintenance_mode(find_worker_directories(tmp_path), "end")
         assert "was drained for maintenance" in (await master.report("FAILED")).message
-        drain_file.write_mode(find_layout(tmp_path), "")
+        drain_file.write_maintenance_mode(find_worker_directories(tmp_path), "")
         assert not (await master.registered(4)).worker.decommissioned
         await until(lambda: worker.state() == "ALIVE")
     await master.stop()
@@ -51,7 +51,7 @@ async def test_drain_hands_back_drivers_that_have_not_started(tmp_path: Path, mo
         await master.registered()
         master.launch(command("true", resource=url))
         await master.report("RUNNING")  # The driver is journaled, but its jar download never completes.
-        drain_file.write_mode(find_layout(tmp_path), "end")
+        drain_file.write_maintenance_mode(find_worker_directories(tmp_path), "end")
         assert "was drained for maintenance" in (await master.report("SUBMITTED")).message
     silent.close()
     await master.stop()
@@ -59,14 +59,14 @@ async def test_drain_hands_back_drivers_that_have_not_started(tmp_path: Path, mo
 
 def test_unreadable_maintenance_file_keeps_the_worker_drained(tmp_path: Path) -> None:
     layout = Layout(tmp_path, tmp_path)
-    assert drain_file.read_mode(layout) == ""
+    assert drain_file.read_maintenance_mode(layout) == ""
     (tmp_path / drain_file.NAME).write_text("{")
-    assert drain_file.read_mode(layout) == "out"
-    drain_file.write_mode(layout, "end")
-    assert drain_file.read_mode(layout) == "end"
+    assert drain_file.read_maintenance_mode(layout) == "out"
+    drain_file.write_maintenance_mode(layout, "end")
+    assert drain_file.read_maintenance_mode(layout) == "end"
     for _ in range(2):
-        drain_file.write_mode(layout, "")
-    assert drain_file.read_mode(layout) == ""
+        drain_file.write_maintenance_mode(layout, "")
+    assert drain_file.read_maintenance_mode(layout) == ""
 
 
 def drained(harness: CoreHarness, worker_id: str, out: bool = True) -> None:
@@ -158,7 +158,7 @@ async def test_resume_request_undoes_a_decommissioning_once(tmp_path: Path, monk
         await master.registered()
         master.send(wire.Decommission(master.epoch))
         await until(lambda: worker.state() == "DECOMMISSIONED")
-        drain_file.request_resume(find_layout(tmp_path))
+        drain_file.request_resume(find_worker_directories(tmp_path))
         assert not (await master.registered(2)).worker.decommissioned
-        assert not drain_file.consume_resume_request(find_layout(tmp_path))
+        assert not drain_file.consume_resume_request(find_worker_directories(tmp_path))
     await master.stop()

@@ -20,7 +20,7 @@ from sparkd.commands.reset import reset_worker
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.values import Epoch
 from sparkd.processes import supervise
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import State, WorkDirError, load_state, save_state
 from sparkd.rpc import messages as wire
 from sparkd.rpc.master_links import epoch_verdict, reconnect_delay_s
@@ -38,7 +38,7 @@ async def test_worker_registers_its_resources_and_keeps_its_id(tmp_path: Path) -
             assert worker.address() == ("127.0.0.1", register.worker.port) and worker.leader() is not None
             ids.append((register.worker.id, register.worker.port))
     assert ids[0] == ids[1] and ids[0][0].startswith("w-2")
-    assert load_state(find_layout(tmp_path)) == State(ids[0][0], Epoch("c1", 5), ids[0][1], ANY)
+    assert load_state(find_worker_directories(tmp_path)) == State(ids[0][0], Epoch("c1", 5), ids[0][1], ANY)
     await master.stop()
 
 
@@ -58,7 +58,7 @@ async def test_worker_follows_the_highest_epoch_and_rejects_older_ones(tmp_path:
         await new.report("FINISHED", ref(2))
         await until(lambda: worker.metric_values()["refused_stale_commands_total"] == 3)
         assert not (tmp_path / "old").exists() and len(old.registers) == 1
-    assert load_state(find_layout(tmp_path)).epoch == new.epoch  # type: ignore[union-attr]
+    assert load_state(find_worker_directories(tmp_path)).epoch == new.epoch  # type: ignore[union-attr]
     await old.stop()
     await new.stop()
 
@@ -92,8 +92,8 @@ async def test_worker_registers_once_with_a_leader_that_has_two_names(tmp_path: 
 
 
 async def test_epoch_persists_across_a_restart(tmp_path: Path) -> None:
-    find_layout(tmp_path).create_directories()
-    save_state(find_layout(tmp_path), State("worker-1", Epoch("c1", 9), 0))
+    find_worker_directories(tmp_path).create_directories()
+    save_state(find_worker_directories(tmp_path), State("worker-1", Epoch("c1", 9), 0))
     master = await Master(number=8).start()
     async with working(settings(tmp_path, master.port)) as worker:
         await until(lambda: worker.metric_values()["refused_stale_commands_total"] > 0)
@@ -304,7 +304,7 @@ async def test_missing_resources_are_errors(tmp_path: Path) -> None:
             with pytest.raises(KeyError):
                 worker.read_log(*bad, None, 10)
         assert worker.job_name_and_command("../..") == {}
-    left = b"".join(live_files.contents(find_layout(tmp_path).control).values())
+    left = b"".join(live_files.contents(find_worker_directories(tmp_path).control).values())
     assert b"secret" not in left
     await master.stop()
 
@@ -340,7 +340,7 @@ async def test_worker_registers_only_after_it_has_stored_the_epoch(tmp_path, mon
     monkeypatch.setattr("sparkd.worker.daemon.save_state", fail_once)
     master = await Master().start()
     async with working(settings(tmp_path, master.port)):
-        assert (await master.registered()).seen == load_state(find_layout(tmp_path)).epoch == master.epoch
+        assert (await master.registered()).seen == load_state(find_worker_directories(tmp_path)).epoch == master.epoch
     await master.stop()
 
 

@@ -75,7 +75,9 @@ async def test_jobs_finish_and_their_files_can_be_read(launcher, tmp_path):
     results.mkdir(parents=True)
     spec = ShimSpec(["/bin/sh", "-c", "seq 3 >rows"], {"PATH": os.defpath}, logs, 1000, 1, 1.0, working_directory=results)
     run = Run(tmp_path / "control")
-    exit_ = await run.start(replace(spec, unit=unit, results=results)) or await run.read_exit_or_attach() or await run.wait_for_exit()
+    exit_ = (
+        await run.start(replace(spec, unit=unit, results=results)) or await run.read_exit_or_start_monitoring() or await run.wait_for_exit()
+    )
     assert (exit_.code, exit_.lost) == (0, "")
     assert (logs / "stderr").read_text() == ""
 

@@ -18,7 +18,7 @@ from worker_harness import Master, ref, settings, shell, until, working
 
 from sparkd.processes import orphan_scan as living_shims
 from sparkd.processes import pool, shim, supervise
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import write_private_json
 from sparkd.processes.journal import Contents, Journal
 from sparkd.processes.runs import Run
@@ -52,7 +52,7 @@ async def driver_pid(work: Path) -> int:
 
 
 def run_names(work: Path) -> list[str]:
-    return sorted(path.name for path in find_layout(work).attempt_control_dir(ref()).iterdir() if path.is_dir())
+    return sorted(path.name for path in find_worker_directories(work).attempt_control_dir(ref()).iterdir() if path.is_dir())
 
 
 def defect(*_: object) -> NoReturn:
@@ -76,7 +76,7 @@ async def test_restarted_driver_does_not_run_again_after_journal_loss(tmp_path: 
         async with cluster(tmp_path) as (master, _):
             master.launch(shell(SUCCEED_ON_RUN_4, supervise=True))
             assert (await master.report("FINISHED")).runs == 4
-        find_layout(tmp_path).journal_file.unlink()
+        find_worker_directories(tmp_path).journal_file.unlink()
     assert (tmp_path / "driver-1/1/ran").read_text() == "x\n" * 4
 
 
@@ -95,7 +95,7 @@ def test_launch_does_not_scan_proc(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
 async def test_launch_finds_a_live_shim_that_was_not_adopted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The journal is lost, and the run directory is deleted between the startup scan and the adoption."""
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
 
     def scan_then_delete(_: object) -> frozenset[Path]:
         monkeypatch.setattr(pool, "restore_live_shim_files", living_shims.restore_live_shim_files)
@@ -142,14 +142,14 @@ async def test_unexpected_error_at_adoption_kills_the_driver(tmp_path: Path, mon
         pid = await driver_pid(tmp_path)
     if shim_hangs:
         os.kill(int(shim.read_proc_stat_fields(pid)[1]), signal.SIGSTOP)
-    monkeypatch.setattr(pool.Pool, "_wait_for_existing_run", defect)
+    monkeypatch.setattr(pool.Pool, "_wait_for_adopted_run_exit", defect)
     async with cluster(tmp_path, driver_terminate_timeout_s=0.05) as (master, _):
         await master.report("ERROR")
         assert not is_running(pid)
 
 
 async def test_driver_is_released_when_its_run_cannot_be_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Run, "read_exit_or_attach", defect)
+    monkeypatch.setattr(Run, "read_exit_or_start_monitoring", defect)
     async with cluster(tmp_path) as (master, worker):
         master.launch(shell("exit 0"))
         assert "may still be running" in (await master.report("ERROR")).message

@@ -13,7 +13,7 @@ from worker_harness import Master, command, ref, settings, shell, until, working
 from sparkd.config.loader import load_worker_settings
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes import discovery
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.discovery import DiscoveryError, discover_resources
 from sparkd.rpc import messages as wire
 from sparkd.settings import WorkerSettings
@@ -136,7 +136,7 @@ async def test_driver_keeps_its_addresses_across_worker_restarts(tmp_path: Path)
         async with working(given, "leave"):
             register = await master.registered(times)
             assert [reported.resources for reported in register.processes] == [{"gpu": ("1", "2")}]
-        find_layout(tmp_path).journal_file.unlink()
+        find_worker_directories(tmp_path).journal_file.unlink()
     async with working(given):
         await master.registered(4)
         second = ref(1, "driver-2")

@@ -17,7 +17,7 @@ from worker_harness import Master, Separate, command, ref, settings, shell, unti
 from sparkd.core import codec
 from sparkd.core.values import DriverDescription, ProcessReport
 from sparkd.processes import control_repair, supervise
-from sparkd.processes.control_dir import find_layout
+from sparkd.processes.control_dir import find_worker_directories
 from sparkd.processes.files import Lock, WorkDirError, write_private_json
 from sparkd.processes.journal import Journal, replay_journal
 
@@ -118,7 +118,7 @@ async def test_supervised_driver_that_failed_during_downtime_waits_for_a_leader(
 
 async def crashed_before_the_start(tmp_path: Path) -> None:
     """Create the state after a crash: the journal has a start entry, but no shim has started the run."""
-    layout = find_layout(tmp_path)
+    layout = find_worker_directories(tmp_path)
     layout.create_directories()
     body = {"ref": codec.encode(ref()), "description": codec.encode(shell("echo x >> ran"))}
     write_private_json(layout.attempt_control_dir(ref()) / "launch.json", body)
@@ -154,7 +154,7 @@ async def test_journaled_kill_request_is_executed_after_a_crash(tmp_path: Path) 
     async with working(settings(tmp_path, master.port), "leave"):
         await master.registered()
         pid = await started(master, work, shell(LASTING, supervise=True))
-    journal = Journal(find_layout(tmp_path).journal_file)
+    journal = Journal(find_worker_directories(tmp_path).journal_file)
     await journal.append_kill_request(ref(), "killed by request")
     await journal.close()
     async with working(settings(tmp_path, master.port)):
@@ -168,7 +168,7 @@ async def test_a_lost_journal_loses_no_process(tmp_path: Path) -> None:
     async with working(settings(tmp_path, master.port), "leave"):
         await master.registered()
         pid = await started(master, work, shell(LASTING))
-    find_layout(tmp_path).journal_file.unlink()
+    find_worker_directories(tmp_path).journal_file.unlink()
     async with working(settings(tmp_path, master.port)):
         register = await master.registered(2)
         assert [(entry.ref, entry.state, entry.cores) for entry in register.processes] == [(ref(), "RUNNING", 1)]
@@ -182,7 +182,7 @@ async def test_a_lost_journal_loses_no_process(tmp_path: Path) -> None:
 @pytest.mark.parametrize("supervised", [True, False])
 async def test_files_deleted_while_the_worker_runs_are_recreated(tmp_path: Path, supervised: bool) -> None:
     work = tmp_path / "work"
-    layout = find_layout(work)
+    layout = find_worker_directories(work)
     master = await Master().start()
     worker = await Separate(work, master.port).start()
     first = await master.registered()
@@ -223,7 +223,7 @@ async def test_exit_status_survives_moved_or_deleted_control_files(
 ) -> None:
     monkeypatch.setattr(control_repair, "CHECK_INTERVAL_S", 0.02)
     master, work = await Master().start(), tmp_path / "work/driver-1/1"
-    layout = find_layout(tmp_path / "work")
+    layout = find_worker_directories(tmp_path / "work")
     async with working(settings(layout.root, master.port), "leave"):
         await master.registered()
         await started(master, work, shell(LASTING))
@@ -245,18 +245,18 @@ def delete_only_the_run(control):
 
 @pytest.mark.parametrize("tidy", [move_all, delete_runs, delete_only_the_run])
 async def test_exit_status_survives_deletion_just_before_adoption(tmp_path, monkeypatch, tidy):
-    layout, work = find_layout(tmp_path / "work"), tmp_path / "work/driver-1/1"
+    layout, work = find_worker_directories(tmp_path / "work"), tmp_path / "work/driver-1/1"
 
     async def late(pool, process):
         monkeypatch.undo()
         tidy(layout.control)
-        return await pool._wait_for_existing_run(process)
+        return await pool._wait_for_adopted_run_exit(process)
 
     master = await Master().start()
     async with working(settings(layout.root, master.port), "leave") as first:
         await master.registered()
         await started(master, work, shell(LASTING))
-    monkeypatch.setattr(type(first._pool), "_wait_for_existing_run", late)
+    monkeypatch.setattr(type(first._pool), "_wait_for_adopted_run_exit", late)
     async with working(settings(layout.root, master.port)) as again:
         await master.registered(2)
         await until(lambda: (run := again._pool.active[ref()].run) and run.started, "it is adopted")
@@ -321,7 +321,9 @@ async def test_kill_request_is_in_the_journal_before_the_process_is_signalled(tm
     master, work = await Master().start(), tmp_path / "driver-1/1"
     async with working(settings(tmp_path, master.port, driver_terminate_timeout_s=60.0)):
         await master.registered()
-        await started(master, work, shell(f"trap 'trap \"\" TERM; cp {find_layout(tmp_path).journal_file} seen; exit' TERM; {LASTING}"))
+        await started(
+            master, work, shell(f"trap 'trap \"\" TERM; cp {find_worker_directories(tmp_path).journal_file} seen; exit' TERM; {LASTING}")
+        )
         master.end(why="cancelled")
         await master.report("KILLED")
     assert replay_journal((work / "seen").read_bytes())[0].known[ref()].end == "cancelled"

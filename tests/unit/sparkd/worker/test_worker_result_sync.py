@@ -81,7 +81,7 @@ class Disk:
         run = Run(self.root / "control")
         return (
             await run.start(replace(spec, disconnect_timeout=disconnect_timeout))
-            or await run.read_exit_or_attach()
+            or await run.read_exit_or_start_monitoring()
             or await run.wait_for_exit()
         )
 

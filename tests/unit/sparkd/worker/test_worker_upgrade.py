@@ -31,7 +31,7 @@ async def left_running(work: Path, script: str) -> int:
     await journal.close()
     run = Run(layout.attempt_control_dir(ref()) / "1-1")
     order = ShimSpec(("/bin/sh", "-c", script), {"PATH": "/usr/bin:/bin"}, layout.process_work_dir(ref().owner, 1), 1000, 1, 1.0)
-    assert await run.start(order) is None and await run.read_exit_or_attach() is None and run.started is not None
+    assert await run.start(order) is None and await run.read_exit_or_start_monitoring() is None and run.started is not None
     run.close()
     return run.started.pid
 

@@ -38,7 +38,7 @@ def limit_local_master_cores(master: str, cores: str) -> str:
 
 def adapt_defaults(java_conf: Any) -> None:
     """Turn off a SparkConf's default timeout if it could lose blocks, and adapt a default result size to the driver's heap."""
-    if _has_default_value(java_conf, _CACHED_TIMEOUT) and not _keeps_cached_blocks(java_conf):
+    if _has_default_value(java_conf, _CACHED_TIMEOUT) and not _can_migrate_cached_blocks(java_conf):
         java_conf.set(_CACHED_TIMEOUT, NO_TIMEOUT)
     heap = re.fullmatch(r"([0-9]+)([mg])b?", java_conf.get("spark.driver.memory", "").strip().lower())
     if heap and _has_default_value(java_conf, _RESULT_SIZE):
@@ -50,7 +50,7 @@ def _has_default_value(java_conf: Any, key: str) -> bool:
     return f"{key}={java_conf.get(key, '')}" in java_conf.get(_RECORD, "").split(",")
 
 
-def _keeps_cached_blocks(java_conf: Any) -> bool:
+def _can_migrate_cached_blocks(java_conf: Any) -> bool:
     migrates = all(java_conf.get(key, "").strip().lower() == "true" for key in _MIGRATION_KEYS)
     keeps_an_executor = java_conf.get("spark.dynamicAllocation.minExecutors", "0").strip() != "0"
     return migrates and keeps_an_executor and not java_conf.contains("spark.executor.decommission.forceKillTimeout")

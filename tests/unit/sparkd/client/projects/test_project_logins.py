@@ -171,7 +171,7 @@ def test_an_unreachable_extra_index_keeps_the_cached_private_package(laptop, pri
 def test_a_rejected_login_fails_for_the_clusters_packages(laptop, private, statuses, status):
     statuses["/private"] = status
     with pytest.raises(ArtifactError, match=f"{laptop.url}/private rejected the login"):
-        python_lock.resolve_lock(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])
+        python_lock.resolve_requirements_lock(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])
 
 
 @pytest.fixture
@@ -195,4 +195,4 @@ def test_an_unknown_log_format_does_not_hide_a_rejection(laptop, private, status
     with pytest.raises(ClientError, match=r"unknown format.*pip install 'uv=="):
         laptop.send()
     with pytest.raises(ArtifactError, match="unknown format"):
-        python_lock.resolve_lock(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])
+        python_lock.resolve_requirements_lock(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])

@@ -136,7 +136,7 @@ def test_an_index_like_pytorchs_needs_no_setting(laptop, monkeypatch):
     laptop.write({"main.py": "import rates, torch; print(torch.VERSION, rates.VERSION)"})
     assert laptop.output() == "2.0+cpu 2.0"
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url}/whl")
-    assert python_lock.locked_versions(python_lock.resolve_lock(["torch"], [TARGET]), TARGET) == {
+    assert python_lock.locked_versions(python_lock.resolve_requirements_lock(["torch"], [TARGET]), TARGET) == {
         "torch": "2.0+cpu",
         "rates": "2.0",
         "taxes": "1.0",
@@ -146,7 +146,7 @@ def test_an_index_like_pytorchs_needs_no_setting(laptop, monkeypatch):
 def test_the_clusters_packages_are_rejected_until_a_strategy_is_set(private, monkeypatch):
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", private)
     with pytest.raises(ArtifactError, match=CONFLICT):
-        python_lock.resolve_lock(["rates"], [TARGET])
+        python_lock.resolve_requirements_lock(["rates"], [TARGET])
     for strategy, expected in (("first-index", "1.0"), ("unsafe-best-match", "9.0")):
         monkeypatch.setenv("UV_INDEX_STRATEGY", strategy)
-        assert python_lock.locked_versions(python_lock.resolve_lock(["rates"], [TARGET]), TARGET) == {"rates": expected}
+        assert python_lock.locked_versions(python_lock.resolve_requirements_lock(["rates"], [TARGET]), TARGET) == {"rates": expected}

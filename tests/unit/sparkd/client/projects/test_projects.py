@@ -261,7 +261,9 @@ def test_a_pipenv_lock_gives_its_versions_from_its_index(online):
 def on_controller(laptop):
     """Return the version of rates that spark_python_packages installs."""
     target = python_lock.Target(MINOR, "x86_64", 2)
-    archive = python_lock.build_package_archive(python_lock.resolve_lock(["rates"], [target]), target, laptop.top / "controller")
+    archive = python_lock.build_package_archive(
+        python_lock.resolve_requirements_lock(["rates"], [target]), target, laptop.top / "controller"
+    )
     run("tar", "-xf", archive["path"], cwd=laptop.top)
     return run(sys.executable, "-c", MAIN["main.py"], cwd=laptop.top / f"lib/python{MINOR}/site-packages")
 
