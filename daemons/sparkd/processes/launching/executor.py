@@ -66,7 +66,8 @@ def build_executor_launch(
         environment[SECRET_VARIABLE] = place.auth_secret
     if library:
         environment[java.LIBRARY_PATH] = library
-    if native_engine.EXECUTOR_VARIABLE in command.environment:
+    is_native = native_engine.EXECUTOR_VARIABLE in command.environment
+    if is_native:
         require_native_engine(place)
         environment = native_engine.add_to_environment(environment, place.spark_home)
     values = {"EXECUTOR_ID": ref.number, "HOSTNAME": place.host, "CORES": cores, "APP_ID": ref.owner, "RESOURCE_PROFILE_ID": profile_id}
@@ -85,6 +86,7 @@ def build_executor_launch(
     # The jar sets this property itself only when Hadoop opens a FileSystem, but a task may use a FileContext first.
     defaults.append("-Dsparkd.writes.local-fs=sparkd.writes.ExclusiveLocalFs")
     defaults += [] if place.check_local_writes else ["-Dspark.sparkd.checkLocalWrites=false"]
+    defaults += native_engine.JAVA_OPTIONS if is_native else ()
     filled = Command(
         command.main_class,
         (*(placeholders.get(text, text) for text in command.arguments), *more),
