@@ -26,7 +26,7 @@ class Port:
     title: str  # The listener's name in preflight's messages.
     clients: str = ""  # If empty, the manual's port table omits the port.
     enabled_by: str = ""  # A boolean variable that turns the listener on.
-    status_key: str = ""  # If set, status checks that the port is not bound to loopback. See PORTS in status/network.py.
+    status_key: str = ""  # If set, status checks that the port is not bound to loopback. See PORTS in status/network_facts.py.
     sources: str = ""  # If set, the network test connects from these hosts. See SOURCES in preflight/network_ports.py.
     failover: bool = False  # A failover needs new connections to this port, so the status fails if they are blocked.
 

@@ -114,5 +114,5 @@ def probe_port(host: str, port: int, timeout_s: float) -> str:
 
 
 def indicates_blocked_port(error: str, is_listening: bool) -> bool:
-    """Return whether a result of `connect` shows a blocked port. If no service listens, a refusal shows that the packets arrive."""
+    """Return whether a result of `probe_port` shows a blocked port. If no service listens, a refusal shows that the packets arrive."""
     return is_listening if error == REFUSED else error not in ("", UNRESOLVED)
