@@ -195,12 +195,7 @@ def _find_loopback_listeners(host: HostFacts) -> list[Listener]:
 
 def check_blocked_ports(facts: NetworkFacts, findings: Findings) -> None:
     """Record one problem for the blocked connections that a failover needs. If it needs none of them, record a warning."""
-    misaddressed = _find_misaddressed_hosts(facts)
-    blocked = [
-        connection
-        for connection in facts.failed_connections
-        if indicates_blocked_port(connection.error, connection.is_listening) and connection.destination not in misaddressed
-    ]
+    blocked = _find_blocked_connections(facts)
     needed = [connection for connection in blocked if connection.is_needed_in_failover]
     fix = facts.firewall_fix or FIREWALL_FIX
     if needed:
@@ -215,12 +210,16 @@ def check_blocked_ports(facts: NetworkFacts, findings: Findings) -> None:
         findings.warnings.append(f"{_summarize_blocked_connections(blocked)}\n{fix}")
 
 
-def _find_misaddressed_hosts(facts: NetworkFacts) -> set[str]:
-    """Return the hosts with a wrong name or listener. A connection to such a host may have failed because of its address."""
-    misaddressed = {host.host for host in facts.hosts if _find_loopback_listeners(host)}
-    for host in facts.hosts:
-        misaddressed.update(_find_wrong_lookups(host, facts))
-    return misaddressed
+def _find_blocked_connections(facts: NetworkFacts) -> list[FailedConnection]:
+    """Return the connections that look blocked, unless a wrong name or listener on one of their two hosts explains the failure."""
+    wrong_lookups = {host.host: _find_wrong_lookups(host, facts) for host in facts.hosts}
+    misaddressed = {host.host for host in facts.hosts if host.host in wrong_lookups[host.host] or _find_loopback_listeners(host)}
+    blocked = []
+    for connection in facts.failed_connections:
+        has_wrong_address = connection.destination in misaddressed or connection.destination in wrong_lookups.get(connection.source, ())
+        if indicates_blocked_port(connection.error, connection.is_listening) and not has_wrong_address:
+            blocked.append(connection)
+    return blocked
 
 
 def _summarize_blocked_connections(blocked: Collection[FailedConnection]) -> str:

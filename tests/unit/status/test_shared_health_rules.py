@@ -112,6 +112,11 @@ def block_quorum_ports():
         pytest.param(
             Network({("b", "a", 7077): TIMED_OUT}, {("a", "c")}), [("name_resolution", "a"), ("port_blocked", "a")], id="a name and a port"
         ),
+        pytest.param(
+            Network({("b", "c", 3888): TIMED_OUT}, {("a", "c")}),
+            [("name_resolution", "a"), ("port_blocked", "c")],
+            id="a name on a third host",
+        ),
     ],
 )
 def test_the_status_and_the_check_find_the_same_network_problems(network, expected):
