@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -78,7 +78,9 @@ def serve(body: bytes, context: SSLContext | None = None, needs_token: bool = Fa
             if self.rfile.peek(1).startswith(b"\x16"):  # type: ignore[attr-defined]
                 self.wfile.write(b"HTTP/1.0 400 Bad Request\r\n\r\n")
             else:
-                super().handle()
+                # A client may close the connection before the response, and the server would print a traceback after the test.
+                with suppress(OSError):
+                    super().handle()
 
         def log_message(self, *_arguments: object) -> None:
             return

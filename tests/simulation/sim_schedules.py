@@ -63,7 +63,7 @@ class Schedules(Scenario):
 
     def _backfill(self, name):
         if name == "short":
-            self._insist(lambda master: master.schedules.run(name, BACKFILL), lambda: self.sim.counts.update(["backfill"]))
+            self._insist(lambda master: master.schedules.request_manual_runs(name, BACKFILL), lambda: self.sim.counts.update(["backfill"]))
 
     def _insist(self, request, done):
         """Repeat a request until a leader acknowledges it."""
