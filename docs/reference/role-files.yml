@@ -92,7 +92,9 @@ spark:
   - paths: [/opt/spark/current/extra-jars/]
     note: "With the Apache daemons, the directory also contains sparkd-writes.jar."
     task: configure.yml
-    from: [plugins/module_utils/install/spark_extras.py:plan_jar_changes, plugins/module_utils/install/spark_files.py:_connector_file_entries]
+    from:
+      - plugins/module_utils/install/spark_extras.py:plan_jar_changes
+      - plugins/module_utils/install/spark_files.py:_connector_file_entries
   - paths: [/opt/spark/current/sbin/spark-service.sh, /opt/spark/current/sbin/spark-command.sh]
     note: "Scripts such as start-master.sh are links to these files."
     task: configure.yml
