@@ -114,8 +114,8 @@ def checkout_with_local_build(lab):
     shutil.copytree(ROOT, checkout, symlinks=True, ignore=lambda directory, names: hidden(names) if directory == str(ROOT) else [])
     (checkout / ".venv").symlink_to(sys.prefix)
     with (checkout / "plugins/module_utils/install/software/python_builds.py").open("a") as file:
-        file.write(f"urls = lambda *_: [{Path(entry['archive']).as_uri()!r}]\n")
-        file.write(f"checksum = lambda version, _: {entry['checksum']!r} if version == '3.12' else 'sha256:' + '0' * 64\n")
+        file.write(f"archive_urls = lambda *_: [{Path(entry['archive']).as_uri()!r}]\n")
+        file.write(f"archive_checksum = lambda version, _: {entry['checksum']!r} if version == '3.12' else 'sha256:' + '0' * 64\n")
     return checkout
 
 
