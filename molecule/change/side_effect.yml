@@ -44,3 +44,5 @@
       - "{{ playbook_dir }}/../shared/inventory"
       - "{{ playbook_dir }}/../change/inventory"
       - "{{ playbook_dir }}/../change/steps/7-secret.yml"
+    # This run's groups come from steps/1-none.yml, in which ha3 is not a worker yet.
+    job_hosts: [ha2, ha3]

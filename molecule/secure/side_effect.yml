@@ -69,6 +69,7 @@
 
 - name: Verify the secure cluster with an application that uses the new secret
   ansible.builtin.import_playbook: ../shared/secure.yml
+  vars: *secure
 
 - name: Repair expired certificates
   ansible.builtin.import_playbook: expired.yml

@@ -68,7 +68,6 @@
       ansible.builtin.command: >-
         {{ python }} /run/molecule-security/isolation.py {{ inventory_hostname }}
         {{ 'protected' if inventory_hostname in protected_hosts else 'reachable' }}
-      vars: {secure: true} # The scenario's inventory may describe an open cluster.
       changed_when: false
 
     - name: Let the cluster-mode application finish

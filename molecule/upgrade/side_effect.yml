@@ -46,7 +46,8 @@
   ansible.builtin.import_playbook: step.yml
   vars:
     version: 4.2.1
-    options: [-e, "spark_checksum=sha256:d79b7c8ee41e66a9202fe6f600ca90b931ca571ae9dbdf31c58d2672e5102da0"]
+    patch_checksum: &patch_checksum sha256:d79b7c8ee41e66a9202fe6f600ca90b931ca571ae9dbdf31c58d2672e5102da0
+    options: [-e, "spark_checksum={{ patch_checksum }}"]
 
 - name: Verify that a new minor version is rejected while applications use the old one
   hosts: localhost
@@ -78,7 +79,10 @@
   ansible.builtin.import_playbook: step.yml
   vars:
     version: 4.3.0
-    options: [-e, "spark_checksum=", -e, '{"spark_extra_versions": ["4.2.1"]}']
+    old_version:
+      spark_extra_versions: ["4.2.1"]
+      spark_extra_checksums: {"4.2.1": *patch_checksum}
+    options: [-e, "spark_checksum=", -e, "{{ old_version | to_json }}"]
 
 - name: Roll back to the first version
   ansible.builtin.import_playbook: step.yml
