@@ -2,6 +2,8 @@
 # Checks of this machine for scripts/bootstrap, scripts/demo and scripts/lab, which source this file from the checkout's top directory.
 # No check installs anything or asks for a password. A function named require_* exits with one sentence that gives the next step.
 
+# This is `requires-python` of pyproject.toml, which cannot be read before a Python is found.
+oldest_python=3.15
 # The default Spark version needs this Java version.
 oldest_java=17
 
@@ -48,28 +50,25 @@ root_obstacle() {
   fi
 }
 
-# Succeeds on the Debian and Ubuntu releases whose default Python is older than 3.11, and whose default Java is older than 17.
-has_old_default_packages() {
+# Succeeds on the Debian and Ubuntu releases whose default Java is older than 17.
+has_old_default_java() {
   grep -Eqs '^(VERSION|UBUNTU)_CODENAME="?(buster|bullseye|focal|jammy)' /etc/os-release
 }
 
 jdk_package() {
-  if has_old_default_packages; then echo "openjdk-$oldest_java-jdk-headless"; else echo default-jdk-headless; fi
+  if has_old_default_java; then echo "openjdk-$oldest_java-jdk-headless"; else echo default-jdk-headless; fi
 }
 
 python_advice() {
-  if [ "$(uname -s)" = Darwin ]; then echo "run \`brew install python@3.12\`"
-  elif has dnf; then echo "run \`sudo dnf install python3.12\`"
-  elif has zypper; then echo "run \`sudo zypper install python311\`"
-  elif has pacman; then echo "run \`sudo pacman -S python\`"
-  else echo "install uv and run \`uv python install 3.12\`"
+  if [ "$(uname -s)" = Darwin ]; then echo "run \`brew install python@$oldest_python\`"
+  else echo "install uv and run \`uv python install $oldest_python\`"
   fi
 }
 
 java_advice() {
-  if has dnf; then echo "run \`sudo dnf install java-21-openjdk-devel\`"
-  elif has zypper; then echo "run \`sudo zypper install java-21-openjdk-devel\`"
-  elif has pacman; then echo "run \`sudo pacman -S jdk21-openjdk\`"
+  if has dnf; then echo "run \`sudo dnf install java-25-openjdk-devel\`"
+  elif has zypper; then echo "run \`sudo zypper install java-25-openjdk-devel\`"
+  elif has pacman; then echo "run \`sudo pacman -S jdk25-openjdk\`"
   elif has apt-get; then echo "run \`sudo apt-get install $(jdk_package)\`"
   else echo "install a JDK with this system's package manager"
   fi
