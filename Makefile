@@ -178,10 +178,6 @@ differential: tools-check-java
 plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
 	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) tests/plays
 
-.PHONY: plays-newest
-plays-newest: tools-check-haproxy
-	@$(stage) "Playbook tests on the newest ansible-core-" scripts/newest-ansible pytest -q $(call processes,python) $(slowest) tests/plays
-
 .PHONY: plays-ci
 plays-ci: tools-check-haproxy
 	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) -m "not (gate or slow)" tests/plays

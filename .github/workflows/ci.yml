@@ -45,6 +45,12 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with: {python-version-file: pyproject.toml}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: mamba-org/setup-micromamba@v3
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none, post-cleanup: none}
       - name: Check the runner's Podman
         run: .ci/check-podman
       # The lab containers need root. On Ubuntu, scripts/bootstrap installs no browser, so the tests use the runner's Chrome.
@@ -53,4 +59,4 @@ jobs:
           PART: ${{ matrix.part }}
         run: |
           sudo chown -R root:root .
-          sudo env CHROMIUM="$(command -v google-chrome)" .ci/run "$PART"
+          sudo env PATH="$PATH" CHROMIUM="$(command -v google-chrome)" .ci/run "$PART"

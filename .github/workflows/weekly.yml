@@ -21,6 +21,8 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with: {python-version-file: pyproject.toml}
       - name: List the parts
         id: list
         shell: bash
@@ -45,6 +47,10 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with: {python-version-file: pyproject.toml}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none, post-cleanup: none}
       - name: Install the version of oauth2-proxy that the manual names
@@ -58,7 +64,7 @@ jobs:
       - name: Run the part
         run: |
           sudo chown -R root:root .
-          sudo env CHROMIUM="$(command -v google-chrome)" make release-check PARTS="$PART"
+          sudo env PATH="$PATH" CHROMIUM="$(command -v google-chrome)" make release-check PARTS="$PART"
       # A job that reaches its timeout is cancelled.
       - name: Make the reports readable
         if: failure() || cancelled()

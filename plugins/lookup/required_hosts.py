@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import platform
 from typing import Any
 
 from ansible import context, release
@@ -54,7 +55,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
     def run(self, terms: list[str], variables: dict[str, Any] | None = None, **kwargs: Any) -> list[str]:
         """Return the host pattern. Raise AnsibleError if the groups are empty, or if --start-at-task is used without `resumable`."""
-        if problem := ansible_version.unsupported_version_error(release.__version__, str(ROOT / "requirements.txt")):
+        problem = ansible_version.unsupported_version_error(release.__version__, platform.python_version(), str(ROOT / "requirements.txt"))
+        if problem:
             raise AnsibleLookupError(problem)
         # An old Ansible may run on a Python that cannot import the preflight rules, so they are imported after the check.
         from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS

@@ -1,22 +1,29 @@
-"""Reject an unsupported ansible-core. This module must load under old versions of Ansible and Python."""
+"""Reject an unsupported ansible-core or Python. This module must load under old versions of both."""
 
 from __future__ import annotations
 
 import shlex
 
-#: These minor versions must match requires_ansible in meta/runtime.yml.
-OLDEST = (2, 19)
-NEWEST = (2, 22)
-SUPPORTED = f">={OLDEST[0]}.{OLDEST[1]},<{NEWEST[0]}.{NEWEST[1] + 1}"
+#: This minor version must match requires_ansible in meta/runtime.yml.
+ANSIBLE = (2, 22)
+SUPPORTED = f">={ANSIBLE[0]}.{ANSIBLE[1]},<{ANSIBLE[0]}.{ANSIBLE[1] + 1}"
+#: This minor version must match requires-python in pyproject.toml.
+OLDEST_PYTHON = (3, 15)
 
 
-def unsupported_version_error(version: str, requirements: str) -> str:
-    """Return why this version of ansible-core cannot run the playbooks, or "". `requirements` is the path of requirements.txt."""
-    major, minor = version.split(".")[:2]
-    if OLDEST <= (int(major), int(minor)) <= NEWEST:
+def unsupported_version_error(ansible: str, python: str, requirements: str) -> str:
+    """Return why these versions cannot run the playbooks, or "". `requirements` is the path of requirements.txt."""
+    if _parse_minor_version(ansible) == ANSIBLE and _parse_minor_version(python) >= OLDEST_PYTHON:
         return ""
+    oldest_python = f"{OLDEST_PYTHON[0]}.{OLDEST_PYTHON[1]}"
     install = shlex.join(["pip", "install", f"ansible-core{SUPPORTED}", "-r", requirements])
     return (
-        f"spark-ha needs ansible-core {OLDEST[0]}.{OLDEST[1]} to {NEWEST[0]}.{NEWEST[1]}, but this is ansible-core {version}. "
-        f"Install a supported version with Python 3.11 or newer: python3 -m venv .venv && . .venv/bin/activate && {install}"
+        f"spark-ha needs ansible-core {ANSIBLE[0]}.{ANSIBLE[1]} and Python {oldest_python} or newer, "
+        f"but this is ansible-core {ansible} on Python {python}. "
+        f"Install them in a new directory: python{oldest_python} -m venv DIRECTORY && . DIRECTORY/bin/activate && {install}"
     )
+
+
+def _parse_minor_version(version: str) -> tuple[int, int]:
+    major, minor = version.split(".")[:2]
+    return int(major), int(minor)

@@ -1,7 +1,5 @@
 """The scenarios of `make lab-test`. The release check and the release gate also read this table, so a new scenario needs only an entry."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 
@@ -14,7 +12,6 @@ class LabScenario:
     #: The groups of scripts/bootstrap.
     tools: str = "check"
     needs_local_spark: bool = False
-    needs_newest_ansible: bool = False
     #: The make variable, SEED or PREVIOUS_RELEASE, that the release scripts set and record with the result.
     variable: str = ""
     #: The stage of the release gate that runs the scenario. A scenario without a stage is a weekly part.
@@ -98,7 +95,6 @@ SCENARIOS = {
     "new-ubuntu": LabScenario(
         "Deploy to hosts with sudo-rs, a sudo password and a firewall (needs micromamba)",
         "-s -x tests/lab/new_ubuntu",
-        needs_newest_ansible=True,
     ),
     "keycloak": LabScenario(
         "Test single sign-on with Keycloak (needs Maven and oauth2-proxy)",

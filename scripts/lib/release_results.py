@@ -1,7 +1,5 @@
 """Runs make targets on one commit and records their results. scripts/release-gate and scripts/release-check share this module."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex
@@ -71,7 +69,7 @@ class Results:
         """Return a command's last result. A missing or damaged record counts as "not run"."""
         try:
             return Result(**json.loads((self.directory / f"{name}.json").read_text()))
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             return Result()
 
     def run_make_and_record(

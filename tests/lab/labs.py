@@ -19,7 +19,7 @@ from data_servers import spark_home
 from sparkd.client import rest
 
 ROOT = Path(__file__).resolve().parents[2]
-#: The directory of Ansible and sparkd, which is .venv/bin unless scripts/newest-ansible runs the tests.
+#: The directory of Ansible and sparkd.
 PROGRAMS = Path(sys.executable).parent
 #: The name and the network differ from those of `make lab` and Molecule, so that their hosts are not affected.
 LAB_NAME = "scenarios"
@@ -132,10 +132,10 @@ class Lab:
         """Run a checkout's playbook. Return the output as one line, because Ansible wraps messages."""
         return " ".join(self.play_verbatim(*arguments, checkout=checkout, succeeds=succeeds).split())
 
-    def play_verbatim(self, *arguments, checkout: Path = ROOT, succeeds: bool = True, programs: Path | None = None) -> str:
-        """Run a checkout's playbook, and return the output. `programs` selects another installation of Ansible."""
+    def play_verbatim(self, *arguments, checkout: Path = ROOT, succeeds: bool = True) -> str:
+        """Run a checkout's playbook, and return the output."""
         done = subprocess.run(
-            [(programs or programs_of(checkout)) / "ansible-playbook", "-i", self.inventory, *arguments],
+            [programs_of(checkout) / "ansible-playbook", "-i", self.inventory, *arguments],
             cwd=checkout,
             env=os.environ | {"ANSIBLE_COLLECTIONS_PATH": f"{checkout}/collections"},
             stdin=subprocess.DEVNULL,

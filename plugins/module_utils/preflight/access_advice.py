@@ -30,10 +30,7 @@ def suggest_login_fix(error: str) -> str:
     if "failed to connect to the host" in lowered:
         return UNREACHABLE_FIX
     if "waiting for privilege escalation prompt" in lowered:
-        return (
-            "if the host has sudo-rs, as Ubuntu 26.04 does, set ansible_become_exe: sudo.ws in the inventory, or use ansible-core 2.22 "
-            "or newer, which needs Python 3.13. Otherwise check that sudo responds quickly on the host."
-        )
+        return "check that sudo responds quickly on the host."
     if "incorrect sudo password" in lowered:
         return "check the sudo password of ansible_user."
     if any(text in lowered for text in _MISSING_PASSWORD):

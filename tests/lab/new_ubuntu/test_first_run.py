@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 import readme
-from labs import GATEWAY, ROOT, run
+from labs import GATEWAY, ROOT
 from versions.pythons import inventory_entry
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds
@@ -53,16 +53,6 @@ def test_a_missing_sudo_password_gets_the_advice_to_pass_it(lab):
 def test_a_wrong_sudo_password_gets_the_advice_to_check_it(lab):
     output = lab.play("site.yml", "-e", "ansible_become_password=wrong", succeeds=False)
     assert "check the sudo password" in output and WITHOUT_LOCK not in output
-
-
-def test_an_older_ansible_gets_the_advice_to_use_the_original_sudo(lab, with_password):
-    programs = ROOT / ".venv/bin"
-    minor_version = int(re.search(r"core 2\.(\d+)", run(programs / "ansible", "--version"))[1])
-    if minor_version >= 22:
-        pytest.skip("not applicable: the ansible-core in .venv supports sudo-rs")
-    assert "ansible_become_exe: sudo.ws" in lab.play_verbatim("site.yml", with_password, programs=programs, succeeds=False)
-    output = lab.play_verbatim("site.yml", with_password, "-e", "ansible_become_exe=sudo.ws", programs=programs, succeeds=False)
-    assert "The network test failed" in output
 
 
 def test_the_printed_firewall_rules_are_few_and_keep_runtime_rules(lab, with_password):

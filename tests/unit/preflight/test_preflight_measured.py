@@ -187,7 +187,7 @@ def test_java_home_overrides_the_distributions_java() -> None:
         ("/bin/sh: 1: sudo: not found", False, "install sudo"),
         ("sudo: unable to resolve host h: No space left on device", False, "ansible h -m"),
         ("Incorrect sudo password", False, "check the sudo password"),
-        ("Timeout (22s) waiting for privilege escalation prompt:", True, "ansible_become_exe: sudo.ws"),
+        ("Timeout (22s) waiting for privilege escalation prompt:", True, "sudo responds quickly"),
         ("The module interpreter '/usr/bin/python3' was not found.", False, "remove ansible_python_interpreter"),
         ("something else", False, "ansible h -m"),
     ],

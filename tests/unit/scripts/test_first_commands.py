@@ -8,6 +8,7 @@ import pty
 import shutil
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -25,7 +26,7 @@ DEPLOYMENT = '"Deploy on your own hosts"'
 COMMANDS = ["cluster", "test", "demo", "demo SPARK=1"]
 #: This sudo needs a password. Like all fake programs that change the machine, it records its call in the file `changes`.
 SUDO = 'case $1 in -n | -kn | -nv) echo "sudo: a password is required" >&2; exit 1 ;; esac; echo "sudo $*" >>changes'
-OLD_PYTHON = 'case $1 in --version) echo "Python 3.10.13" ;; *) exit 1 ;; esac'
+OLD_PYTHON = 'case $1 in --version) echo "Python 3.14.8" ;; *) exit 1 ;; esac'
 #: The fake `python -m venv` fails, so a command that passes all checks ends there.
 NEW_PYTHON = 'case "$*" in "-m venv"*) echo "venv ${0##*/}" >>changes; exit 1 ;; esac; echo output'
 
@@ -194,17 +195,14 @@ def test_the_lab_can_be_removed_where_it_cannot_run(machine: Machine) -> None:
 @pytest.mark.parametrize("target", COMMANDS)
 def test_an_old_python_is_rejected(machine: Machine, target: str) -> None:
     machine.add("python3", OLD_PYTHON)
-    assert "Python 3.10.13 is too old" in machine.rejection(target)
+    assert "Python 3.14.8 is too old" in machine.rejection(target)
 
 
 @pytest.mark.parametrize(
     ("program", "script", "advice"),
     [
-        ("uname", "echo Darwin", "brew install python@3.12"),
-        ("dnf", "", "dnf install python3.12"),
-        ("zypper", "", "zypper install python311"),
-        ("pacman", "", "pacman -S python"),
-        ("apt-get", "", "uv python install 3.12"),
+        ("uname", "echo Darwin", "brew install python@3.15"),
+        ("apt-get", "", "uv python install 3.15"),
     ],
 )
 def test_each_system_gets_its_command_to_install_python(machine: Machine, program: str, script: str, advice: str) -> None:
@@ -213,11 +211,21 @@ def test_each_system_gets_its_command_to_install_python(machine: Machine, progra
     assert advice in machine.run("scripts/bootstrap").stderr
 
 
-def test_the_newest_python_on_path_replaces_an_old_python3(machine: Machine) -> None:
+def test_a_versioned_python_on_path_replaces_an_old_python3(machine: Machine) -> None:
     machine.add("python3", OLD_PYTHON)
-    for name in ("python3.11", "python3.12", "python3.13", "python3.14"):
-        machine.add(name, NEW_PYTHON)
-        assert machine.changes("scripts/bootstrap") == f"venv {name}\n"
+    machine.add("python3.15", NEW_PYTHON)
+    assert machine.changes("scripts/bootstrap") == "venv python3.15\n"
+
+
+def test_the_venv_of_an_old_python_is_replaced(machine: Machine) -> None:
+    machine.add("../.venv/bin/python", OLD_PYTHON)
+    assert machine.changes("scripts/bootstrap") == "venv python3\n"
+
+
+def test_bootstrap_requires_the_python_that_the_project_declares(machine: Machine) -> None:
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["requires-python"]
+    machine.add("python3", OLD_PYTHON)
+    assert f"{declared.removeprefix('>=')} or newer is needed" in machine.rejection("test")
 
 
 def test_a_python_of_uv_is_found_without_a_download(machine: Machine) -> None:
@@ -229,8 +237,8 @@ def test_a_python_of_uv_is_found_without_a_download(machine: Machine) -> None:
 
 def test_a_versioned_python_gets_its_own_venv_package(machine: Machine) -> None:
     machine.add("python3", OLD_PYTHON)
-    machine.add("python3.12", 'case "$*" in *ensurepip*) exit 1 ;; esac')
-    assert "does not use sudo; run `apt-get install python3.12-venv` as root" in machine.rejection("demo SPARK=1")
+    machine.add("python3.15", 'case "$*" in *ensurepip*) exit 1 ;; esac')
+    assert "does not use sudo; run `apt-get install python3.15-venv` as root" in machine.rejection("demo SPARK=1")
 
 
 @pytest.mark.parametrize("target", ["cluster", "test", "demo SPARK=1"])
@@ -299,7 +307,7 @@ def test_make_test_stops_first_if_it_cannot_install_a_jdk(machine: Machine) -> N
     assert "run `apt-get install default-jdk-headless` as root" in machine.rejection("test")
     machine.remove("apt-get")
     machine.add("dnf", "")
-    assert "dnf install java-21-openjdk-devel" in machine.rejection("test")
+    assert "dnf install java-25-openjdk-devel" in machine.rejection("test")
 
 
 def test_the_spark_demo_never_runs_sudo(machine: Machine) -> None:

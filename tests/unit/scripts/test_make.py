@@ -58,10 +58,6 @@ def test_a_scenario_installs_its_tools_and_gets_the_variables(make):
     assert re.fullmatch(r"pytest .* tests/lab/damaged_hosts \| 7 3 abc", tests)
 
 
-def test_a_scenario_can_run_with_the_newest_ansible(make):
-    assert make("lab-test", "SCENARIO=new-ubuntu").stdout.splitlines()[-1].startswith("scripts/newest-ansible pytest ")
-
-
 @pytest.mark.parametrize(("stage", "completed"), [("Tools", 0), ("Lab scenario faults-", 1)])
 def test_a_failed_stage_ends_the_scenario(make, stage, completed):
     done = make("lab-test", "SCENARIO=faults", f"FAIL={stage}")

@@ -24,6 +24,7 @@ def steps_of(workflow):
 def test_the_vm_uses_the_chosen_mirror_or_that_of_apt_or_the_default(tmp_path, apt_mirror, variable, expected):
     programs = {
         "scripts/bootstrap": "",
+        "bin/micromamba": "",
         "bin/id": "echo 0",
         "bin/uname": "echo x86_64",
         "bin/mktemp": f"echo {tmp_path}/work",
