@@ -7,7 +7,7 @@ import re
 #: Matches a minor version of Python or Spark, such as 3.12.
 MINOR = re.compile(r"[0-9]{1,3}\.[0-9]{1,3}")
 #: The Python versions that site.yml can install, and that sparkd's lock file covers.
-PYTHONS = ("3.11", "3.12", "3.13", "3.14")
+PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
 #: Maps each minor version of PySpark to its (oldest, newest) supported Python. The newest is empty if no upper limit is known.
 PYSPARK_PYTHONS = {
     "3.4": ("3.7", "3.11"),

@@ -1,7 +1,7 @@
 """The pinned builds of python-build-standalone, which uv also installs. No I/O.
 
 They are the default source of python_extra_versions, and the last source for a host without a suitable Python.
-The versions and checksums are those of the download metadata in uv 0.14.0. Take updates only from a release of uv.
+The versions and checksums are those of the download metadata in uv 0.14.1. Take updates only from a release of uv.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ MIRRORS = (
     "https://releases.astral.sh/github/python-build-standalone/releases/download",
     "https://github.com/astral-sh/python-build-standalone/releases/download",
 )
-FULL_VERSIONS = {"3.11": "3.11.18", "3.12": "3.12.16", "3.13": "3.13.18", "3.14": "3.14.11"}
+FULL_VERSIONS = {"3.11": "3.11.18", "3.12": "3.12.16", "3.13": "3.13.18", "3.14": "3.14.11", "3.15": "3.15.3"}
 SHA256 = {
     ("3.11.18", "x86_64"): "5f30d27b1b62ad31d6a229d8da25a8d331fecde5ee64f8aef0ed53be0dadd0a3",
     ("3.11.18", "aarch64"): "d7724ebe89a9e37ebd1e973f618c691dc434dd588994b41847215689a2e3bba0",
@@ -25,6 +25,8 @@ SHA256 = {
     ("3.13.18", "aarch64"): "6ba18019c976442543df14609e3c8d32943a85dff417900cea3fc9290a61748d",
     ("3.14.11", "x86_64"): "af8720bd1e0d71d84f3da6cbf0d8ac93fc1bc381e868f173c880a3f134bd0b19",
     ("3.14.11", "aarch64"): "0d5e1d3b73331d78d11d2d8653f20fb6efb1ac2fac62845cd7fdd87dc2da2758",
+    ("3.15.3", "x86_64"): "8b24d2ebd7326059c68fabc9101526523421fc54b3a56e89e77b113111677da5",
+    ("3.15.3", "aarch64"): "f3cc37a6c2bc9e6e7b1dbae6c4b831a9c40721e06030b8421d0dc1669057e46d",
 }
 
 

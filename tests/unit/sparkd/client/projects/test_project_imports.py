@@ -49,7 +49,7 @@ def test_the_standard_modules_of_each_python_are_those_of_typeshed():
     table = importlib.metadata.distribution("mypy").locate_file("mypy/typeshed/stdlib/VERSIONS").read_text()
     rows = [line.partition("#")[0].strip().split(": ") for line in table.splitlines() if line[:1].isalpha()]
     not_on_workers = {"msilib", "msvcrt", "nt", "winreg", "winsound", "xxlimited", "typing_extensions"}
-    for python in ("3.10", "3.11", "3.12", "3.13", "3.14"):
+    for python in ("3.10", "3.11", "3.12", "3.13", "3.14", "3.15"):
         names = stdlib.module_names(python)
         for name, versions in rows:
             first, last = versions.split("-")
