@@ -51,7 +51,7 @@ def test_bootstrap_rejects_an_old_python(tmp_path: Path) -> None:
     old.chmod(0o755)
     result = run(str(ROOT / "scripts/bootstrap"), env={"SPARK_HA_PYTHON": str(old)})
     assert result.returncode == 1
-    assert "Python 3.9.2 is too old: 3.11 or newer is needed" in result.stderr
+    assert "Python 3.9.2 is too old: 3.15 or newer is needed" in result.stderr
 
 
 def run_bootstrap(directory: Path, programs: dict[str, str], selected: str = "", *groups: str) -> subprocess.CompletedProcess[str]:

@@ -12,6 +12,7 @@ import functools
 import hmac
 import json
 import logging
+import re
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -211,11 +212,13 @@ def _parse_time_claim(claims: Mapping[str, Json], name: str, otherwise: float) -
 
 def _decode_base64url(text: str) -> bytes:
     """Decode canonical, unpadded base64url. Raises ValueError."""
+    if not re.fullmatch(r"[A-Za-z0-9_-]*", text):
+        raise ValueError("not base64url")
     try:
-        data = base64.b64decode(text + "=" * (-len(text) % 4), altchars=b"-_", validate=True)
+        data = base64.urlsafe_b64decode(text + "=" * (-len(text) % 4))
     except binascii.Error as error:
         raise ValueError("not base64url") from error
-    if encode_base64url(data) != text:  # Encoding again detects non-canonical input: padding, '+', '/' and nonzero trailing bits.
+    if encode_base64url(data) != text:  # Encoding again detects nonzero trailing bits.
         raise ValueError("not base64url")
     return data
 

@@ -36,6 +36,7 @@ def test_the_warning_names_both_versions(laptop, options, name):
 
 
 def test_the_warning_follows_the_jobs_spark(laptop):
+    laptop.cluster |= {"pythons": {"3.11 x86_64 2.36": "a"}, "python_versions": ["3.11.2"]}  # Both Spark versions support this Python.
     laptop.cluster["installed"]["sparks"] = [{"version": version, "missing_on": []} for version in ("3.5", "4.3")]
     options = (*PYTHON, "--packages", "a:old_2.12:1,a:new_2.13:1")
     assert warned(laptop, *options) == [("a:old_2.12:1", "2.12", "4.3", "2.13")] and "pass --spark-version 3.5" in laptop.notices

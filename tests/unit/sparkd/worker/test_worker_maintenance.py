@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
+import socket
 from pathlib import Path
 
 import pytest
@@ -45,8 +45,8 @@ async def test_drain_persists_across_restarts_until_undone(tmp_path: Path, monke
 async def test_drain_hands_back_drivers_that_have_not_started(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "MAINTENANCE_POLL_S", 0.02)
     master = await Master().start()
-    silent = await asyncio.start_server(lambda *_: asyncio.sleep(60), "127.0.0.1", 0)
-    url = f"http://127.0.0.1:{silent.sockets[0].getsockname()[1]}/a.jar"
+    silent = socket.create_server(("127.0.0.1", 0))
+    url = f"http://127.0.0.1:{silent.getsockname()[1]}/a.jar"
     async with working(settings(tmp_path, master.port)):
         await master.registered()
         master.launch(command("true", resource=url))
