@@ -3,9 +3,38 @@
 from __future__ import annotations
 
 import os
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from .common import USAGE, create_command_parser, format_table, print_json, print_stderr
+
+UNIT_DIRECTORY = Path("/etc/systemd/system")
+#: site.yml sets a daemon's own options in this variable of its unit, and spark-env.sh appends them to SPARK_DAEMON_JAVA_OPTS.
+UNIT_OPTIONS = "SPARK_HA_OPTS"
+
+
+def _read_unit_environment(role: str) -> dict[str, str]:
+    """Return the variables in a daemon's unit file as site.yml writes it, or no variables if the file cannot be read."""
+    try:
+        lines = (UNIT_DIRECTORY / f"spark-{role}.service").read_text(encoding="utf-8").splitlines()
+        values = [line.removeprefix("Environment=") for line in lines if line.startswith("Environment=")]
+        assignments = shlex.split(" ".join(values).replace("%%", "%"))
+    except (OSError, ValueError):
+        return {}
+    return dict(assignment.split("=", 1) for assignment in assignments if "=" in assignment)
+
+
+def _add_unit_options(role: str, environ: Mapping[str, str]) -> Mapping[str, str]:
+    """Return the environment with the options of the daemon's unit, if that unit uses the same configuration directory."""
+    from ..config.files import conf_dir
+
+    unit = _read_unit_environment(role)
+    unit_conf_dir, own_conf_dir = conf_dir(unit), conf_dir(environ)
+    if UNIT_OPTIONS in unit and unit_conf_dir and own_conf_dir and unit_conf_dir.resolve() == own_conf_dir.resolve():
+        return {UNIT_OPTIONS: unit[UNIT_OPTIONS], **environ}
+    return environ
 
 
 def _setting_rows(found: Any) -> list[dict[str, object]]:
@@ -36,7 +65,7 @@ def run(argv: list[str]) -> int:
     args = options.parse_args([*([role] if role else []), *(word for word in argv if word in own)])
     from ..config.loader import ConfigError, build_master_settings, build_worker_settings, read_daemon_config
 
-    found = read_daemon_config(args.role, flags, os.environ)
+    found = read_daemon_config(args.role, flags, _add_unit_options(args.role, os.environ))
     if args.role == "worker" and not found.arguments:
         found.arguments.append("spark://127.0.0.1:7077")  # A placeholder URL lets the other settings be validated.
     try:
