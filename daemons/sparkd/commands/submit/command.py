@@ -38,7 +38,7 @@ def run(argv: list[str]) -> int:
         if options.dry_run:
             dry_run.print_effective_properties(options.driver_kind, submission["properties"], properties.sources, cluster, options.json)
             if options.driver_kind != "command":  # The dry run of a plain command needs no cluster.
-                dry_run.report_queue_and_size_warnings(create_client(options.connection), submission)
+                dry_run.check_job_with_leader(create_client(options.connection), submission, is_scheduled=options.schedule is not None)
         submission["properties"] |= submit_defaults.property_listing_host_keys(properties)
         if options.schedule is not None:
             deploy = schedule_deployment.show_dry_run if options.dry_run else schedule_deployment.deploy_schedule

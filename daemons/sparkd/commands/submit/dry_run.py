@@ -37,10 +37,7 @@ class SkippedUploads(Uploads):
         from ...client.requirements import create_build_request
 
         request = create_build_request(self._set_working_directory(directory), requirements, extras, groups, program)
-        try:
-            self.versions.select_project_python(request)
-        except ClientError as error:
-            self._notice(f"warning: The submission would fail: {error}")
+        self.versions.select_project_python(request)
         return "start.py"
 
     def requirements(self, path: str | Path) -> None:
@@ -75,20 +72,29 @@ def print_effective_properties(
     )
 
 
-def report_queue_and_size_warnings(client: Client, description: Mapping[str, object]) -> None:
-    """Report the leader's warning and note about a job's queue and size. Raises ClientError."""
+def check_job_with_leader(client: Client, description: Mapping[str, object], is_scheduled: bool) -> None:
+    """Report the leader's warning and note about a job's queue and size. Raises ClientError, also if the leader would reject the job."""
     try:
         response = client.call("POST", "/dry-run", {"description": description})
     except Refused as error:
-        if error.status in (400, 409):
+        if not _predicts_rejection(error):
+            print_stderr_if_open(f"sparkd submit: The job's queue and size were not checked: {error}")
+        elif is_scheduled:  # The schedule's own dry run follows, and determines the exit code.
             print_stderr_if_open(f"sparkd submit: warning: The leader would reject the job: {error}")
         else:
-            print_stderr_if_open(f"sparkd submit: The job's queue and size were not checked: {error}")
+            raise ClientError(f"The leader would reject the job: {error}") from None
         return
     if response.get("warning"):
         print_stderr_if_open(f"sparkd submit: warning: {response['warning']}")
     if response.get("note"):
         print_stderr_if_open(f"sparkd submit: {response['note']}")
+
+
+def _predicts_rejection(error: Refused) -> bool:
+    """Return whether the error of a dry run also applies to the submission."""
+    # A leader without the route responds with 404 or 405, or with this text if the client is a submitter.
+    lacks_route = error.status in (404, 405) or str(error.body.get("error", "")).startswith("This request is not available to")
+    return error.status < 500 and not lacks_route
 
 
 def _redacted_property_value(key: str, properties: Mapping[str, str]) -> str:

@@ -262,7 +262,8 @@ def _add_submission_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--dry-run",
         action="store_true",
-        help="print the job's Spark properties with their sources and a schedule's changes, and check its size; upload and submit nothing",
+        help="print the job's Spark properties with their sources and a schedule's changes, and check its size; upload and submit nothing; "
+        "exit with code 1 if a check predicts a rejection",
     )
     group.add_argument(
         "--request-id",
