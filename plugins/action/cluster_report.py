@@ -48,7 +48,8 @@ class ActionModule(DocumentedAction):
         at_default = [name for name in PROTECTIONS if enabled[name] == defaults[name]]
         hosts, skipped = _collect_host_probes(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, at_default)
         network_test = status_connections.evaluate_connection_tests(variables, args["failed_links"])
-        report = make_commands_runnable(evaluate_health(cluster, hosts, time.time(), network_test.connections, network_test.firewall_fix))
+        health = evaluate_health(cluster, hosts, time.time(), network_test.connections, network_test.build_firewall_fix)
+        report = make_commands_runnable(health)
         report["skipped_workers"] = skipped
         # `skipped` lists the workers that were unreachable at the start of this playbook run. They cannot rejoin the run, and Ansible
         # already exits with an error for them. If only these workers have problems, this task neither waits nor fails.

@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_report, network_status
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Nodes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection, FirewallFixBuilder
 
 
 @dataclass(frozen=True)
@@ -18,7 +19,7 @@ class Evaluation:
 
     failed: str = ""
     connections: Sequence[FailedConnection] = ()
-    firewall_fix: str = ""
+    build_firewall_fix: FirewallFixBuilder | None = None
 
 
 def plan_connection_tests(variables: Mapping[str, Any], earlier_failures: str) -> str:
@@ -46,8 +47,14 @@ def evaluate_connection_tests(variables: Mapping[str, Any], earlier_failures: st
     return Evaluation(
         failed=json.dumps(list(failed)) if failed else "",
         connections=[network_status.to_failed_connection(probes, nodes, link, error) for link, error in blocked.items()],
-        firewall_fix=network_report.describe_blocked_connections(nodes, blocked, firewalls) if blocked else "",
+        build_firewall_fix=partial(_build_firewall_fix, nodes, firewalls),
     )
+
+
+def _build_firewall_fix(nodes: Nodes, firewalls: Mapping[str, str], blocked: Sequence[FailedConnection]) -> str:
+    errors = {Link(connection.source, connection.destination, connection.ports): connection.error for connection in blocked}
+    fix: str = network_report.describe_blocked_connections(nodes, errors, firewalls)
+    return fix
 
 
 def _probes_with_connections(variables: Mapping[str, Any]) -> dict[str, Any]:

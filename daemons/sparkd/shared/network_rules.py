@@ -71,13 +71,17 @@ class FailedConnection:
     is_needed_in_failover: bool = True
 
 
+#: A function that returns the firewall rules for the blocked connections.
+FirewallFixBuilder = Callable[[Sequence[FailedConnection]], str]
+
+
 @dataclass(frozen=True)
 class NetworkFacts:
-    """The input of the rules. `firewall_fix` replaces FIREWALL_FIX if the hosts' firewall programs and addresses are known."""
+    """The input of the rules. `build_firewall_fix` replaces FIREWALL_FIX if the hosts' firewall programs and addresses are known."""
 
     hosts: Sequence[HostFacts]
     failed_connections: Sequence[FailedConnection] = ()
-    firewall_fix: str = ""
+    build_firewall_fix: FirewallFixBuilder | None = None
 
     @cached_property
     def hosts_by_name(self) -> dict[str, HostFacts]:
@@ -196,8 +200,10 @@ def _find_loopback_listeners(host: HostFacts) -> list[Listener]:
 def check_blocked_ports(facts: NetworkFacts, findings: Findings) -> None:
     """Record one problem for the blocked connections that a failover needs. If it needs none of them, record a warning."""
     blocked = _find_blocked_connections(facts)
+    if not blocked:
+        return
     needed = [connection for connection in blocked if connection.is_needed_in_failover]
-    fix = facts.firewall_fix or FIREWALL_FIX
+    fix = facts.build_firewall_fix(blocked) if facts.build_firewall_fix else FIREWALL_FIX
     if needed:
         destinations = {connection.destination for connection in needed}
         host = destinations.pop() if len(destinations) == 1 else ""
@@ -206,7 +212,7 @@ def check_blocked_ports(facts: NetworkFacts, findings: Findings) -> None:
         if any(connection.is_zookeeper for connection in needed):
             faults.add(causes.ZOOKEEPER_BLOCKED)
         findings.problems.append(Problem("port_blocked", host, message, fix, faults=frozenset(faults)))
-    elif blocked:
+    else:
         findings.warnings.append(f"{_summarize_blocked_connections(blocked)}\n{fix}")
 
 

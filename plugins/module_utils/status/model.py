@@ -10,7 +10,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Findings as Findings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Problem as Problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection, FirewallFixBuilder
 
 MASTER = service_definitions.MASTER.group
 WORKER = service_definitions.WORKER.group
@@ -97,7 +97,7 @@ class ClusterView:
     inventory: Sequence[Host]
     now_s: float
     failed_connections: Sequence[FailedConnection] = ()
-    firewall_fix: str = ""
+    build_firewall_fix: FirewallFixBuilder | None = None
 
     @cached_property
     def hosts_within_limit(self) -> list[Host]:

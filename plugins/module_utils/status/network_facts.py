@@ -46,7 +46,7 @@ def build_network_facts(view: ClusterView) -> NetworkFacts:
         if host.probe_section("network"):
             other_hosts_groups = set(group_sizes - Counter(host.groups))
             hosts.append(_build_host_facts(view, host, other_hosts_groups))
-    return NetworkFacts(hosts, view.failed_connections, view.firewall_fix)
+    return NetworkFacts(hosts, view.failed_connections, view.build_firewall_fix)
 
 
 def _build_host_facts(view: ClusterView, host: Host, other_hosts_groups: set[str]) -> HostFacts:

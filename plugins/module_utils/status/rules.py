@@ -19,7 +19,7 @@ from dataclasses import replace
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import sort_and_drop_explained_symptoms
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection, FirewallFixBuilder
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks import (
     auxiliary,
     deployment,
@@ -88,13 +88,13 @@ def evaluate_health(
     inventory: Sequence[Host],
     now_s: float = 0.0,
     failed_connections: Sequence[FailedConnection] = (),
-    firewall_fix: str = "",
+    build_firewall_fix: FirewallFixBuilder | None = None,
 ) -> dict[str, Any]:
     """Return the health report, with the state of each host and of the ensemble, all problems and the verdict.
 
     ``now_s`` is the Unix time against which the certificates are checked. The last two arguments are the results of the network test.
     """
-    view = ClusterView(cluster, inventory, now_s, failed_connections, firewall_fix)
+    view = ClusterView(cluster, inventory, now_s, failed_connections, build_firewall_fix)
     findings = Findings()
     for rule in _select_applicable_rules(view):
         rule(view, findings)

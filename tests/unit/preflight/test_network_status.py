@@ -42,7 +42,7 @@ class Run:
     def findings(self, errors):
         result = self.evaluate(errors, self.evaluate(errors).failed)
         findings = Findings()
-        check_network(NetworkFacts([], result.connections, result.firewall_fix), findings)
+        check_network(NetworkFacts([], result.connections, result.build_firewall_fix), findings)
         return findings
 
 

@@ -64,7 +64,7 @@ class Network:
             variables, status_connections.evaluate_connection_tests(variables, "").failed
         )
         hosts = [status_rules.Host(host, GROUPS, self.probe(host) | changes.get(host, {})) for host in ADDRESSES]
-        return status_rules.evaluate_health(SHARED, hosts, 0, second_round.connections, second_round.firewall_fix)
+        return status_rules.evaluate_health(SHARED, hosts, 0, second_round.connections, second_round.build_firewall_fix)
 
     def master_report(self, host):
         connections = []
@@ -130,6 +130,14 @@ def test_both_omit_the_servers_that_wait_behind_a_firewall():
     blocked, no_leader = network.check()
     assert (blocked["code"], no_leader["code"]) == ("port_blocked", "no_leader")
     assert without_fixes(network.status()["problems"]) == [("port_blocked", "", f"{blocked['message']}; the cluster has no leader")]
+
+
+def test_the_firewall_advice_omits_a_connection_that_a_wrong_name_explains():
+    network = Network({("b", "a", 7077): TIMED_OUT, ("a", "c", 3888): TIMED_OUT}, {("a", "c")})
+    (problem,) = [problem for problem in network.status()["problems"] if problem["code"] == "port_blocked"]
+    assert problem["host"] == "a"
+    assert "b (10.0.0.2) -> a (10.0.0.1): 7077" in problem["fix"]
+    assert "c (10.0.0.3)" not in problem["fix"] and "3888" not in problem["fix"]
 
 
 def test_a_new_network_rule_applies_to_both(monkeypatch):

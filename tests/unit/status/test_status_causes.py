@@ -40,7 +40,7 @@ def restarting(error):
 
 def report(cluster, failed_connections=(), **addresses):
     hosts = [Host(name, GROUPS[name], probe, **addresses) for name, probe in cluster.items()]
-    return evaluate_health(SHARED, hosts, failed_connections=failed_connections, firewall_fix="allow it")
+    return evaluate_health(SHARED, hosts, failed_connections=failed_connections, build_firewall_fix=lambda _: "allow it")
 
 
 def with_own_name(probe, name, resolved, own, can_bind):
