@@ -31,6 +31,7 @@ from probes import fourletter, proc
 from sparkd.localcluster.spec import free_ports
 
 START_TIMEOUT_S = 300.0
+JAVA = f"{os.environ['JAVA_HOME']}/bin/java" if os.environ.get("JAVA_HOME") else "java"
 JVM = ("-Xmx96m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dzookeeper.admin.enableServer=false")
 #: Use Log4j's simple logger, because initializing the full logger takes a fifth of a server's startup time.
 SIMPLE_LOG = (
@@ -93,6 +94,7 @@ class Server:
     jars: Path
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     java_options: tuple[str, ...] = ()
+    java: str = JAVA
 
     @property
     def endpoint(self) -> str:
@@ -145,11 +147,10 @@ class Server:
         """Start the JVM without waiting for it to be ready."""
         if self.running:
             return
-        java = str(Path(os.environ["JAVA_HOME"]) / "bin" / "java") if os.environ.get("JAVA_HOME") else "java"
         options = [*JVM, *SIMPLE_LOG, *self.java_options]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                [java, *options, "-cp", f"{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "zoo.cfg"],
+                [self.java, *options, "-cp", f"{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "zoo.cfg"],
                 cwd=self.directory,
                 stdin=subprocess.DEVNULL,
                 stdout=log,

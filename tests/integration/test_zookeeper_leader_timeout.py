@@ -1,12 +1,13 @@
 """The Java agent behind zookeeper_leader_timeout_ms, with the ZooKeeper versions of Spark 4.3 and 3.5."""
 
-import os
 import subprocess
 import time
 from pathlib import Path
 
 import pytest
 from ensemble import Ensemble, connect
+from spark_programs import home_of
+from spark_runtimes import jdk_program
 
 FILES = Path(__file__).resolve().parents[2] / "roles/zookeeper/files"
 AGENT_OPTION = f"-javaagent:{FILES}/leader-timeout.jar=4000"
@@ -27,15 +28,6 @@ class Program {
 """
 
 
-@pytest.fixture(params=["default", pytest.param("SPARK_HOME_3_5", marks=pytest.mark.interop)])
-def jars(request, zookeeper_jars):
-    if request.param == "default":
-        return zookeeper_jars
-    if request.param not in os.environ:
-        pytest.skip(f"no Spark 3.5: set {request.param}")
-    return Path(os.environ[request.param], "jars")
-
-
 def count_timeout_changes(server):
     return server.log.read_text().count("The timeout for ZooKeeper's leader is now 4000 ms")
 
@@ -52,9 +44,12 @@ def write_through(server):
         client.create("/write-", sequence=True)
 
 
-def test_the_followers_leave_each_silent_leader(jars, tmp_path):
-    ensemble = Ensemble(jars, tmp_path, settings=SETTINGS)
+@pytest.mark.parametrize("version", ["4.3", pytest.param("3.5", marks=pytest.mark.interop)])
+def test_the_followers_leave_each_silent_leader(version, tmp_path):
+    home = home_of(version)
+    ensemble = Ensemble(home / "jars", tmp_path, settings=SETTINGS)
     for server in ensemble.servers:
+        server.java = jdk_program(home, "java")
         server.java_options = (AGENT_OPTION,)
     changes = dict.fromkeys((server.myid for server in ensemble.servers), 0)
     with ensemble:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 import pytest
 from ensemble import Ensemble, connect
 from kazoo.security import make_digest_acl
+from spark_programs import home_of
+from spark_runtimes import jdk_program
 
 from probes import fourletter
 
@@ -20,8 +21,7 @@ ACL = [make_digest_acl("sparkd", "secret", all=True)]
 @pytest.mark.parametrize("size", [1, 3])
 def test_a_rolling_downgrade_keeps_the_data_and_the_sessions(zookeeper_jars: Path, tmp_path: Path, size: int) -> None:
     """A single server must read the newer version's files, and three servers must form a quorum with both versions."""
-    if "SPARK_HOME_3_5" not in os.environ:
-        pytest.skip("no Spark 3.5: set SPARK_HOME_3_5")
+    older_home = home_of("3.5")
     records = {f"/record-{number}": str(number).encode() for number in range(50)}
     with Ensemble(zookeeper_jars, tmp_path, size, SETTINGS) as ensemble, connect(ensemble.connect) as client:
         client.add_auth("digest", "sparkd:secret")
@@ -32,7 +32,8 @@ def test_a_rolling_downgrade_keeps_the_data_and_the_sessions(zookeeper_jars: Pat
         for server in (*ensemble.followers(), ensemble.leader()):
             newer_version = fourletter.query_srvr("127.0.0.1", server.client_port, 60).version
             server.stop()
-            server.jars = Path(os.environ["SPARK_HOME_3_5"], "jars")
+            server.jars = older_home / "jars"
+            server.java = jdk_program(older_home, "java")
             server.start()
             ensemble.wait_for_quorum(members=size)
             assert fourletter.query_srvr("127.0.0.1", server.client_port, 60).version != newer_version

@@ -16,6 +16,7 @@ from pathlib import Path
 from types import TracebackType
 
 from ensemble import LOG4J
+from spark_runtimes import jdk_program, spark_environ
 
 from latchkeeper import zk
 from probes import pages
@@ -25,11 +26,6 @@ JVM = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 #: More memory than any worker has, so the driver is accepted and queued but never started.
 NEVER_FITS = "900g"
 START_TIMEOUT_S = 180.0
-
-
-def java() -> str:
-    """Return the java to run."""
-    return str(Path(os.environ["JAVA_HOME"]) / "bin" / "java") if os.environ.get("JAVA_HOME") else "java"
 
 
 @dataclass
@@ -64,15 +60,14 @@ class Jvm:
 
     def start(self) -> None:
         """Start the JVM without waiting for it to be ready."""
+        home = self.jars.parent
         self.directory.mkdir(parents=True, exist_ok=True)
         (self.directory / "log4j2.properties").write_text(LOG4J)
         with (self.directory / "log").open("ab") as log:
             self.process = subprocess.Popen(
-                [java(), *JVM, *self.options, "-cp", f"{self.directory}:{self.jars}/*", *self.main],
+                [jdk_program(home, "java"), *JVM, *self.options, "-cp", f"{self.directory}:{self.jars}/*", *self.main],
                 cwd=self.directory,
-                env=os.environ
-                | {"SPARK_LOCAL_IP": "127.0.0.1", "SPARK_SCALA_VERSION": "2.13", "SPARK_HOME": str(self.jars.parent)}
-                | self.environment,
+                env=spark_environ(home) | {"SPARK_LOCAL_IP": "127.0.0.1", "SPARK_SCALA_VERSION": "2.13"} | self.environment,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=subprocess.STDOUT,

@@ -7,6 +7,7 @@ import pytest
 from helper_files import HELPERS
 from masters import AGENT_OPTION
 from spark_programs import LINES, MARGIN_S, home_of
+from spark_runtimes import jdk_program
 
 PROGRAM = HELPERS / "OpensSession.java"
 
@@ -20,8 +21,9 @@ def dead_server():
 
 def open_session(version, servers, *options):
     """Return the output of a client that has the agent and the ZooKeeper jars of a Spark version."""
-    class_path = f"{home_of(version)}/jars/*"
-    command = ["java", AGENT_OPTION, "-Dorg.apache.logging.log4j.level=INFO", *options, "-cp", class_path, PROGRAM, servers]
+    home = home_of(version)
+    command = [jdk_program(home, "java"), AGENT_OPTION, "-Dorg.apache.logging.log4j.level=INFO", *options]
+    command += ["-cp", f"{home}/jars/*", PROGRAM, servers]
     result = subprocess.run(command, capture_output=True, text=True, timeout=MARGIN_S, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout

@@ -20,10 +20,11 @@ from typing import Any
 
 import aiohttp
 import pytest
-from apache_master import ApacheMaster, line_of_home
+from apache_master import ApacheMaster
 from differential_apache import ApacheSide
 from differential_core import CoreSide
 from pyspark_apps import spark_home
+from spark_runtimes import spark_minor_version
 
 from sparkd.core.values import Policy
 from sparkd.rpc.spark import messages as m
@@ -258,7 +259,7 @@ def test_sparkd_schedules_like_apaches_master(config: int, home: Path, tmp_path:
 
     async def main(master: ApacheMaster) -> None:
         async with aiohttp.ClientSession() as http:
-            apache = ApacheSide(master, line_of_home(home), http)
+            apache = ApacheSide(master, spark_minor_version(home), http)
             for seed in of_config(config):
                 scenario = Scenario(seed, CoreSide(policy), apache)
                 try:

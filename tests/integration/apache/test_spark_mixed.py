@@ -21,6 +21,7 @@ from interop_auth import LocalCluster
 from polling import until
 from pyspark_apps import PROGRAM, Application, environment
 from spark_programs import LINES, python_home
+from spark_runtimes import runtime_variables, spark_environ
 
 pytestmark = pytest.mark.interop
 MARGIN_S = 180.0  # JVMs on a loaded machine
@@ -54,7 +55,7 @@ def submit_in_cluster(home: Path, work_dir: Path, master: str) -> subprocess.Com
 
 def test_apaches_workers_at_sparkd_masters(home: Path, tmp_path: Path, ending: contextlib.ExitStack) -> None:
     """Kill the leader during a job, run a driver on a Worker, then stop a Worker, which must become DEAD before its timeout."""
-    environ = {**os.environ, "SPARK_HOME": str(home)}
+    environ = spark_environ(home)
     cluster = ending.enter_context(LocalCluster(tmp_path / "cluster", masters=2, workers=0, recovery="filesystem", environ=environ))
     workers = [ApacheWorker(home, tmp_path / f"jvm-{number}", cluster.master_url) for number in (1, 2)]
     for worker in workers:
@@ -118,6 +119,7 @@ class SparkdWorker:
         (conf / "spark-defaults.conf").write_text(own + interop_auth.defaults(home))
         kept = {name: value for name, value in os.environ.items() if not name.startswith(("SPARK", "INVOCATION_ID"))}
         self._environ = {**kept, "SPARK_HOME": str(home), "SPARK_CONF_DIR": str(conf), "SPARK_LOCAL_IP": "127.0.0.1"}
+        self._environ |= runtime_variables(home)
         self._command = [sys.executable, "-m", "sparkd.cli", "worker", "-h", "127.0.0.1", "--webui-port", "0"]
         self._command += ["-d", str(directory / "work"), "-c", "2", "-m", "1100m", masters]
         deployed_worker.configure(directory, self._environ)

@@ -8,9 +8,10 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
-from apache_master import ApacheMaster, line_of_home
+from apache_master import ApacheMaster
 from spark_peers import FakeApp, FakePeer, FakeSubmitter, FakeWorker
 from spark_programs import LINES, python_home
+from spark_runtimes import spark_minor_version
 
 from sparkd.rpc.spark.messages import (
     ApplicationFinished,
@@ -45,7 +46,7 @@ class Cluster:
 
     def __init__(self, master: ApacheMaster) -> None:
         self.master = master
-        self.line = line_of_home(master.home)
+        self.line = spark_minor_version(master.home)
         self.peers: list[FakePeer] = []
 
     async def worker(self, cores: int = 4) -> FakeWorker:

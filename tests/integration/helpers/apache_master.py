@@ -12,16 +12,9 @@ from types import TracebackType
 
 import deployed_worker
 import interop_auth
+from spark_runtimes import runtime_variables
 
 START_S = 90.0  # a JVM on a loaded host of two cores
-
-
-def line_of_home(home: Path) -> str:
-    """Return "4.3" for a Spark 4.3.0."""
-    (jar,) = home.glob("jars/spark-core_*.jar")
-    found = re.search(r"spark-core_[\d.]+-(\d+\.\d+)\.", jar.name)
-    assert found, jar.name
-    return found[1]
 
 
 class ApacheMaster:
@@ -36,6 +29,7 @@ class ApacheMaster:
         if recovery is not None:
             more |= {"spark.deploy.recoveryMode": "FILESYSTEM", "spark.deploy.recoveryDirectory": str(recovery)}
         env = {name: value for name, value in os.environ.items() if not name.startswith("SPARK_")}
+        env |= runtime_variables(home)
         self._environment = env | {
             "SPARK_HOME": str(home),
             "SPARK_LOCAL_IP": "127.0.0.1",
@@ -101,6 +95,7 @@ class ApacheWorker:
             "SPARK_CONF_DIR": str(directory),
             "SPARK_DAEMON_MEMORY": "256m",
         }
+        env |= runtime_variables(home)
         deployed_worker.configure(directory, env)
         command = [str(home / "bin" / "spark-class"), "org.apache.spark.deploy.worker.Worker", "--host", "127.0.0.1", "--webui-port", "0"]
         command += ["--cores", str(cores), "--memory", memory, "--work-dir", str(directory / "work"), masters]

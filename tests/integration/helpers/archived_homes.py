@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 from pyspark_apps import LOG4J
+from spark_runtimes import runtime_variables
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
 from sparkd.shared import class_archive
@@ -26,7 +27,8 @@ def linked_home(source: Path, home: Path) -> dict[str, str]:
     (home / "conf/log4j2.properties").write_text(LOG4J)
     java_home = os.environ.get("JAVA_HOME") or str(Path(shutil.which("java") or "java").resolve().parent.parent)
     environ = {name: value for name, value in os.environ.items() if not name.startswith(("SPARK_", "PYSPARK_"))}
-    return environ | {"SPARK_HOME": str(home), "JAVA_HOME": java_home, "PYSPARK_PYTHON": sys.executable, "SPARK_LOCAL_IP": "127.0.0.1"}
+    environ |= {"SPARK_HOME": str(home), "JAVA_HOME": java_home, "PYSPARK_PYTHON": sys.executable, "SPARK_LOCAL_IP": "127.0.0.1"}
+    return environ | runtime_variables(source)
 
 
 def add_archive(environ: dict[str, str]) -> dict[str, str]:

@@ -7,7 +7,7 @@ from pyspark_apps import JAVA
 from spark_programs import MARGIN_S
 
 PROPERTIES = {"spark.executor.memory": "512m", "spark.driver.memory": "512m", "spark.task.maxFailures": 1, "spark.ui.enabled": "false"}
-PROPERTIES |= {"spark.driver.extraJavaOptions": JAVA, "spark.executor.extraJavaOptions": JAVA, "spark.pyspark.python": sys.executable}
+PROPERTIES |= {"spark.driver.extraJavaOptions": JAVA, "spark.executor.extraJavaOptions": JAVA}
 OPTIONS = [word for key, value in PROPERTIES.items() for word in ("--conf", f"{key}={value}")]
 
 

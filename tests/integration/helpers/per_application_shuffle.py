@@ -1,7 +1,6 @@
 """Runs the shuffle service for separate users (PerAppShuffle.java) as its systemd unit does."""
 
 import contextlib
-import os
 import re
 import socket
 import subprocess
@@ -10,6 +9,7 @@ from pathlib import Path
 from polling import until
 from pyspark_apps import JAVA
 from spark_programs import MARGIN_S
+from spark_runtimes import spark_environ
 
 from sparkd.localcluster.spec import free_ports
 from sparkd.rpc.spark.auth_settings import cipher_properties
@@ -26,7 +26,7 @@ def shuffle_service(home, root):
     (root / "secrets").mkdir(exist_ok=True)
     properties = cipher_properties(SparkAuth("", "ctr")) | {"spark.shuffle.service.port": port, "spark.local.dir": root}
     options = " ".join((JAVA, f"-Djava.io.tmpdir={root}", *(f"-D{key}={value}" for key, value in properties.items())))
-    environment = {**os.environ, "SPARK_HOME": str(home), "SPARK_CONF_DIR": str(root), "JAVA_TOOL_OPTIONS": options}
+    environment = spark_environ(home) | {"SPARK_CONF_DIR": str(root), "JAVA_TOOL_OPTIONS": options}
     environment |= dict(re.findall(r"(?m)^Environment=(JDK_JAVA_OPTIONS)=(.*)", UNIT.read_text()))
     command = [home / "bin/spark-class", "org.codehaus.janino.SimpleCompiler", SOURCE, "PerAppShuffle", root / "secrets"]
 

@@ -18,6 +18,7 @@ from typing import Any
 import interop_auth
 import pytest
 from polling import until
+from spark_runtimes import runtime_variables
 
 #: Files that a SparkContext without SQL never loads.
 NOT_NEEDED = re.compile(
@@ -222,7 +223,7 @@ def environment(home: Path, conf: Path, defaults: Mapping[str, str] | None = Non
     (conf / "spark-defaults.conf").write_text(DEFAULTS + "".join(f"{key} {value}\n" for key, value in more.items()))
     env = {name: value for name, value in os.environ.items() if not name.startswith(("SPARK_", "PYSPARK_"))}
     env |= {"SPARK_LAUNCHER_OPTS": JAVA, "SPARK_SUBMIT_OPTS": JAVA, "PYSPARK_PYTHON": sys.executable}
-    return env | {"SPARK_HOME": str(home), "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_CONF_DIR": str(conf)}
+    return env | runtime_variables(home) | {"SPARK_HOME": str(home), "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_CONF_DIR": str(conf)}
 
 
 class Application:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -12,6 +13,7 @@ from pathlib import Path
 from data_servers import NO_METADATA, ROOT, relay, spark_home
 from inventories import SMALL_CLUSTER
 from local_path_jobs import OPTIONS
+from spark_runtimes import runtime_variables
 
 from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar
@@ -51,13 +53,15 @@ def install(root, variables):
     (root / "conf").mkdir()
     for path in (root / "conf/spark-defaults.conf", home / "extra-jars/connectors"):
         path.write_text(entries[str(path)].get("content") or entries[str(path)]["secret_content"])
-    (root / "conf/spark-env.sh").write_text(f"AWS_EC2_METADATA_DISABLED=true JAVA_TOOL_OPTIONS='{os.environ['JAVA_TOOL_OPTIONS']}'\n")
+    exported = NO_METADATA | {"JAVA_TOOL_OPTIONS": os.environ["JAVA_TOOL_OPTIONS"]} | runtime_variables(home)
+    (root / "conf/spark-env.sh").write_text("".join(f"{name}={shlex.quote(value)}\n" for name, value in exported.items()))
     return home
 
 
 def client_environment(home):
     """Return the environment of a client-mode driver with a Spark from `install`, on a host of a sparkd cluster."""
-    return writes_jar.add_to_class_path(os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")})
+    variables = {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf"), "PYSPARK_PYTHON": sys.executable}
+    return writes_jar.add_to_class_path(os.environ | NO_METADATA | variables | runtime_variables(home))
 
 
 def local_submit(home, master="local[1]"):

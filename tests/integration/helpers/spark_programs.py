@@ -20,6 +20,7 @@ from cluster_helpers import leading
 from interop_auth import LocalCluster
 from polling import until
 from pyspark_apps import environment, spark_home
+from spark_runtimes import jdk_program, spark_environ
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "roles" / "drill" / "files"))
 
@@ -58,7 +59,7 @@ def python_home(line: str, directory: Path) -> Path:
 def two_line_cluster(directory: Path, homes: Sequence[Path], masters: int = 2, workers: int = 2, memory_mb: int = 2200) -> LocalCluster:
     """Return an unstarted cluster whose workers have all of these Spark homes."""
     more = {"spark.worker.timeout": "8", "spark.sparkd.worker.sparkHomes": ",".join(map(str, homes[1:]))}
-    environ = {**os.environ, "SPARK_HOME": str(homes[0])}
+    environ = spark_environ(*homes)
     return LocalCluster(
         directory,
         masters=masters,
@@ -163,7 +164,7 @@ def application_jar(home: Path, directory: Path) -> Path:
     classes = directory / "classes"
     classes.mkdir()
     source = Path(__file__).with_name("RunsInCluster.java")
-    subprocess.run(["javac", "-nowarn", "-cp", f"{home}/jars/*", "-d", str(classes), str(source)], check=True)
+    subprocess.run([jdk_program(home, "javac"), "-nowarn", "-cp", f"{home}/jars/*", "-d", str(classes), str(source)], check=True)
     jar = directory / "runs-in-cluster.jar"
     with zipfile.ZipFile(jar, "w") as file:
         for path in sorted(classes.rglob("*.class")):

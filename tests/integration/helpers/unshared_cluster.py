@@ -3,9 +3,11 @@
 import os
 import shlex
 import subprocess
+from pathlib import Path
 
 import deployed_worker
 import pytest
+from spark_runtimes import runtime_variables
 
 from sparkd.up import LocalCluster
 
@@ -28,6 +30,7 @@ class UnsharedCluster(LocalCluster):
 
     def _add_child(self, name, command, directory, environ, fenced=False):
         if name in self.disks:
+            environ = environ | runtime_variables(Path(environ["SPARK_HOME"]))
             deployed_worker.configure(directory, environ)  # The connector tests run without integration/conftest.py.
             hidden = [self.laptop, *(self.directory / other for other in self.disks if other != name)]
             mounts = [["--bind", self.disks[name], self.private], *(["-t", "tmpfs", "none", path] for path in hidden)]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -16,6 +15,7 @@ import pytest
 from computed_defaults import portable_defaults
 from inventories import CLUSTER_VARIABLES
 from spark_programs import MARGIN_S, home_of
+from spark_runtimes import spark_environ
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import reuse_or_issue_token
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
@@ -78,7 +78,7 @@ def cluster(tmp_path: Path, python: Path) -> Iterator[LocalCluster]:
     properties |= {"spark.eventLog.enabled": "true", "spark.eventLog.dir": str(tmp_path / "events")}
     properties |= {"spark.sparkd.separateUsers": "true", "spark.sparkd.web.usersFile": str(users)}
     properties["spark.sparkd.worker.sparkHomes"] = str(home_of("3.5"))
-    environ = {**os.environ, "SPARK_HOME": str(home_of("4.3")), "PYSPARK_PYTHON": str(python)}
+    environ = spark_environ(home_of("4.3"), home_of("3.5")) | {"PYSPARK_PYTHON": str(python)}
     shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 8192, "recovery": "filesystem", "tokens": True}
     with fake_launcher.serving() as launcher:
         properties["spark.sparkd.worker.launcher"] = launcher.socket

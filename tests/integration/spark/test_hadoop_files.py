@@ -16,6 +16,7 @@ from hadoop_servers import Ftp, WebHdfs, serving
 from interop_auth import LocalCluster
 from pyspark_apps import environment, spark_home
 from spark_programs import home_of
+from spark_runtimes import spark_environ
 
 from sparkd.processes.launching.fetch import FetchError, fetch
 from sparkd.processes.launching.hadoop import HadoopClient
@@ -89,7 +90,7 @@ def test_the_size_limit_applies_to_ftp(home: Path, files: Path, tmp_path: Path) 
 @pytest.mark.interop
 def test_webhdfs(files: Path, tmp_path: Path) -> None:
     """Uses Spark 3.5, because the Hadoop client in 4.3.0 lacks a class that WebHDFS needs."""
-    client = HadoopClient(str(home_of("3.5")), {**os.environ, "HADOOP_USER_NAME": "ann"}, silence_s=20)
+    client = HadoopClient(str(home_of("3.5")), spark_environ(home_of("3.5")) | {"HADOOP_USER_NAME": "ann"}, silence_s=20)
     with serving(WebHdfs, files) as (port, users):
         url = f"webhdfs://127.0.0.1:{port}"
         path = asyncio.run(fetch(f"{url}/hello%20%7B1%7D.jar", tmp_path, hadoop=client))

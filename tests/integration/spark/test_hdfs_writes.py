@@ -8,6 +8,7 @@ from data_servers import running
 from project import script
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
+from spark_runtimes import jdk_program
 
 from sparkd.shared import writes_jar
 from sparkd.up import free_ports
@@ -61,7 +62,8 @@ for table in ("parquet", "json", "parquet-overlapping"):
 def hdfs(tmp_path_factory):
     """Run a name node and a data node, and yield their URL."""
     directory = tmp_path_factory.mktemp("hdfs")
-    servers = script("../jvm/build").fetch_library(SERVERS, str(home_of("3.5")))
+    home = home_of("3.5")
+    servers = script("../jvm/build").fetch_library(SERVERS, str(home))
     name_port, data_port = free_ports(2)
     url = f"hdfs://127.0.0.1:{name_port}"
     properties = {"fs.defaultFS": url, "hadoop.tmp.dir": directory, "dfs.datanode.address": f"127.0.0.1:{data_port}"}
@@ -69,7 +71,7 @@ def hdfs(tmp_path_factory):
     properties["dfs.datanode.hostname"] = "127.0.0.1"
     entries = "".join(f"<property><name>{name}</name><value>{value}</value></property>" for name, value in properties.items())
     (directory / "hdfs-site.xml").write_text(f"<configuration>{entries}</configuration>")
-    java = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{directory}:{servers}:{home_of('3.5')}/jars/*"]
+    java = [jdk_program(home, "java"), "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{directory}:{servers}:{home}/jars/*"]
     name_node = [*java, "org.apache.hadoop.hdfs.server.namenode.NameNode"]
     data_node = [*java, "org.apache.hadoop.hdfs.server.datanode.DataNode"]
     subprocess.run([*name_node, "-format"], check=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +14,7 @@ import pytest
 from polling import until
 from pyspark_apps import Application
 from spark_programs import MARGIN_S, VARIABLES, home_of, kill_leader, two_line_cluster
+from spark_runtimes import runtime_variables
 
 from sparkd.up import LocalCluster
 
@@ -47,12 +49,13 @@ def test_each_application_gets_executors_of_its_version_and_survives_a_failover(
 ) -> None:
     started: dict[str, Application] = {}
     auth = interop_auth.properties(*homes.values())
+    runtimes = "".join(f"{name}={shlex.quote(value)}\n" for name, value in runtime_variables(*homes.values()).items())
     try:
         for line, home in homes.items():
             # 3.4 and 3.5 send identical registrations. The master identifies 3.4 by its web UI and 3.5 by a probe message.
             page = line == "3.4"
             started[line] = Application(
-                home, tmp_path / f"line-{line}", cluster.master_url, {"spark.cores.max": "2"}, page=page, defaults=auth
+                home, tmp_path / f"line-{line}", cluster.master_url, {"spark.cores.max": "2"}, env_sh=runtimes, page=page, defaults=auth
             )
         ids = {line: application.wait(MARGIN_S) for line, application in started.items()}
         for line, app_id in ids.items():

@@ -1,6 +1,5 @@
 """A real program that depends on the time zone gets the cluster's, the submission's and its own settings on each route."""
 
-import os
 import subprocess
 import sys
 
@@ -10,6 +9,7 @@ from connect_servers import Processes
 from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
+from spark_runtimes import spark_environ
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from sparkd.client import Client, request, wait_until_ended
@@ -44,7 +44,7 @@ print(spark.sparkContext.parallelize([("a", 1)], 1).partitionBy(2).lookup("a"))
 
 
 def local_cluster(directory, line):
-    environ = {**os.environ, "SPARK_HOME": str(home_of(line)), "TZ": "UTC"}
+    environ = spark_environ(home_of(line)) | {"TZ": "UTC"}
     return LocalCluster(directory / "cluster", environ=environ, masters=1, workers=1, recovery="filesystem")
 
 

@@ -14,6 +14,7 @@ from local_path_jobs import OPTIONS, submit
 from polling import until
 from s3_jobs import client_environment, install
 from spark_programs import MARGIN_S
+from spark_runtimes import spark_environ
 from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
@@ -58,7 +59,7 @@ def home(tmp_path_factory):
 def running_cluster(directory, home, properties=None):
     defaults = files.parse_properties((home.parent / "conf/spark-defaults.conf").read_text())
     defaults = {key: value for key, value in defaults.items() if key.startswith("spark.hadoop.")} | (properties or {})
-    environ = {**os.environ, **NO_METADATA, "SPARK_HOME": str(home)}
+    environ = spark_environ(home) | NO_METADATA
     with UnsharedCluster(directory, masters=1, workers=2, cores=CORES, recovery="none", environ=environ, properties=defaults) as cluster:
         yield cluster
 
@@ -110,7 +111,7 @@ def test_a_retried_native_append_has_each_row_once(tmp_path, home):
 def test_a_native_job_spills_and_recomputes_lost_shuffle_files(tmp_path, home, has_service):
     options = ["--native", "--conf", "spark.memory.offHeap.size=64m", "--total-executor-cores", "1"]
     service = flatten_properties(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
-    environ = {**os.environ, "SPARK_HOME": str(home)}
+    environ = spark_environ(home)
     if has_service:
         options += [word for key, value in service.items() for word in ("--conf", f"{key}={value}")]
     shape = {"masters": 1, "workers": 1, "cores": 2 * CORES, "recovery": "none"}  # Two workers cannot share the service's port.

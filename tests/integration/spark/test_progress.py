@@ -16,6 +16,7 @@ import pytest
 from cluster_helpers import standing_by
 from polling import until
 from spark_programs import MARGIN_S, home_of
+from spark_runtimes import spark_environ
 from terminals import open_terminal
 
 from sparkd.up import LocalCluster
@@ -64,7 +65,7 @@ def follow(cluster: LocalCluster, directory: Path, output: int) -> Iterator[subp
 def test_progress_continues_after_a_frozen_driver_and_a_failover(tmp_path: Path, line: str) -> None:
     (tmp_path / "main.py").write_text(PROGRAM)
     (tmp_path / "1").touch()  # Spark may start this task before it repeats the failed task.
-    environ = {**os.environ, "SPARK_HOME": str(home_of(line))}
+    environ = spark_environ(home_of(line))
     log = tmp_path / "log"
     with (
         LocalCluster(tmp_path / "cluster", environ=environ, masters=2, workers=1, recovery="filesystem") as cluster,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,6 +10,7 @@ import pytest
 from polling import until
 from pyspark_apps import Application
 from spark_programs import LINES, MARGIN_S, python_home
+from spark_runtimes import spark_environ
 
 from sparkd.up import LocalCluster
 
@@ -52,7 +52,7 @@ def home(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 @pytest.fixture
 def cluster(home: Path, tmp_path: Path) -> Iterator[LocalCluster]:
     """One worker with two cores. Each of the queues `default` and `urgent` is guaranteed one core."""
-    environ = {**os.environ, "SPARK_HOME": str(home), "SPARK_LOCAL_IP": "127.0.0.1"}
+    environ = spark_environ(home) | {"SPARK_LOCAL_IP": "127.0.0.1"}
     shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 1100, "recovery": "filesystem"}
     with LocalCluster(tmp_path / "cluster", properties=QUEUES, environ=environ, **shape) as found:
         found.wait_alive(workers=1)

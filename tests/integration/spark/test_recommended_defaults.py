@@ -1,7 +1,6 @@
 """Real jobs with the recommended defaults: partition counts, local masters, and the cached data of idle sessions."""
 
 import json
-import os
 import re
 import socket
 import subprocess
@@ -14,6 +13,7 @@ from helper_files import HELPERS
 from project import ROOT
 from pyspark_apps import JAVA, environment
 from spark_programs import MARGIN_S, home_of
+from spark_runtimes import jdk_program, spark_environ
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.job_defaults import HIDDEN_WARNINGS
 from sparkd.config.precedence import add_cluster_defaults
@@ -108,7 +108,7 @@ def home(request):
 
 
 def local_cluster(directory, home, **options):
-    environ = {**os.environ, "SPARK_HOME": str(home)}
+    environ = spark_environ(home)
     return interop_auth.LocalCluster(directory / "cluster", environ=environ, masters=1, recovery="filesystem", **options)
 
 
@@ -198,7 +198,7 @@ def test_a_checkpoint_survives_the_drain_of_a_sessions_only_executor(tmp_path, h
 @pytest.mark.interop
 def test_a_block_survives_the_release_of_the_executor_that_is_receiving_it(tmp_path, home, connection):
     classes = str(tmp_path / "classes")
-    run(["javac", "-proc:none", "-cp", f"{home}/jars/*", "-d", classes, HELPERS / "LateBlock.java"], tmp_path, None)
+    run([jdk_program(home, "javac"), "-proc:none", "-cp", f"{home}/jars/*", "-d", classes, HELPERS / "LateBlock.java"], tmp_path, None)
     properties = portable_defaults(2, 6) | connection | {"spark.dynamicAllocation.enabled": "false", "spark.locality.wait": "1h"}
     properties |= {"spark.driver.extraClassPath": classes, "spark.executor.extraClassPath": classes}
     argv = [home / "bin/spark-submit", "--class", "LateBlock", "spark-internal", tmp_path / "receiver"]

@@ -2,7 +2,6 @@
 
 import getpass
 import json
-import os
 import subprocess
 import sys
 
@@ -11,6 +10,7 @@ from data_servers import NO_METADATA, Response, block, recipes, relay, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS
 from s3_jobs import APPENDED, append_twice, install
+from spark_runtimes import spark_environ
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification
@@ -40,7 +40,7 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         (tmp_path / "keys").write_text(block("S3", "properties", zip(("ACCESS_KEY", "SECRET_KEY"), s3.keys["ada"], strict=True)))
         defaults = files.parse_properties((tmp_path / "conf/spark-defaults.conf").read_text())
         del defaults["spark.master"]
-        environ = {**os.environ, **NO_METADATA, "SPARK_HOME": str(home)}
+        environ = spark_environ(home) | NO_METADATA
         with LocalCluster(
             tmp_path / "cluster", masters=1, workers=1, cores=3, recovery="none", environ=environ, properties=defaults
         ) as cluster:

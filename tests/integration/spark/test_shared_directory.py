@@ -11,12 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from data_servers import CACHE
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS, submit
 from project import ROOT
 from pyspark_apps import environment
 from s3_jobs import APPENDED
 from spark_programs import MARGIN_S, home_of
+from spark_runtimes import runtime_variables
 from unshared_cluster import UnsharedCluster
 
 from sparkd.shared import writes_jar
@@ -135,11 +137,23 @@ def test_two_client_mode_applications_with_their_own_jars_keep_all_rows(tmp_path
     assert not (cluster.shared / "table/_temporary").exists()
 
 
+def link_or_copy(source, target):
+    subprocess.run(["sh", "-c", 'cp -al "$0" "$1" || cp -aT "$0" "$1"', source, target], check=True)
+
+
+def publish_runtimes(variables, directory):
+    """Return the variables with paths that all users can read. Runtimes in the download cache are copied to `directory`."""
+    cached, public = (CACHE / "runtimes").resolve(), directory / "runtimes"
+    if cached.exists():
+        link_or_copy(cached, public)
+    return {name: os.path.realpath(path).replace(str(cached), str(public)) for name, path in variables.items()}
+
+
 @all_versions
 def test_two_accounts_append_to_a_group_writable_table(other_users, line):
     group, accounts = 61000, {"long": 61001, "short": 61002}
     root = other_users.directory
-    subprocess.run(["sh", "-c", 'cp -al "$0" "$1" || cp -aT "$0" "$1"', home_of(line), root / "spark"], check=True)
+    link_or_copy(home_of(line), root / "spark")
     for file in (writes_jar.PATH, HELPERS / "appends_job.py"):
         shutil.copy(file, root)
     for name, mode in (("table", 0o2770), ("scratch", 0o1777)):
@@ -151,6 +165,7 @@ def test_two_accounts_append_to_a_group_writable_table(other_users, line):
     environ = environment(root / "spark", root / "conf") | {
         writes_jar.VARIABLE: str(root / writes_jar.NAME),
         "PYSPARK_PYTHON": other_users.python,
+        **publish_runtimes(runtime_variables(home_of(line)), root),
         "TMPDIR": str(root / "scratch"),
         "JAVA_TOOL_OPTIONS": f"{os.environ['JAVA_TOOL_OPTIONS']} -Djava.io.tmpdir={root}/scratch",
     }

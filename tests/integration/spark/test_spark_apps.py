@@ -16,6 +16,7 @@ from interop_auth import LocalCluster
 from polling import DEADLINE_S, until
 from pyspark_apps import PROGRAM, Application, environment
 from spark_programs import LINES, MARGIN_S, python_home
+from spark_runtimes import spark_environ
 
 
 @pytest.fixture(scope="module", params=LINES)
@@ -29,7 +30,7 @@ def cluster(request: pytest.FixtureRequest, home: Path, tmp_path_factory: pytest
     """Two masters and two workers with two cores each. The timeout for unresponsive drivers is 8 s, or the fixture's parameter."""
     directory = tmp_path_factory.mktemp("cluster")
     more = {"spark.worker.timeout": getattr(request, "param", "8")}
-    environ = {**os.environ, "SPARK_HOME": str(home)}
+    environ = spark_environ(home)
     with LocalCluster(
         directory, masters=2, workers=2, cores=2, memory_mb=1100, recovery="filesystem", properties=more, environ=environ
     ) as found:

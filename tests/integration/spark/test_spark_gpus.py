@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,6 +13,7 @@ from interop_auth import LocalCluster
 from polling import until
 from pyspark_apps import Application
 from spark_programs import LINES, kill_leader, page, python_home
+from spark_runtimes import spark_environ
 
 from sparkd.up import Shape
 
@@ -51,7 +51,7 @@ def cluster(home: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lo
     script.chmod(0o755)
     asked = {"spark.worker.resource.gpu.amount": "4", "spark.worker.resource.gpu.discoveryScript": str(script)}
     shape = Shape(masters=2, workers=1, recovery="filesystem", cores=6, memory_mb=6144, properties=asked)
-    with LocalCluster(directory / "up", shape, environ={**os.environ, "SPARK_HOME": str(home)}) as running:
+    with LocalCluster(directory / "up", shape, environ=spark_environ(home)) as running:
         yield running
 
 

@@ -17,6 +17,7 @@ from interop_auth import LocalCluster
 from polling import is_running, until
 from pyspark_apps import Application
 from spark_programs import LINES, page, python_home
+from spark_runtimes import jdk_program, runtime_variables, spark_environ
 
 from sparkd.config.files import split_argument_file
 from sparkd.processes.control_dir import find_worker_directories
@@ -82,7 +83,7 @@ def home(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 @pytest.fixture(scope="module")
 def cluster(home: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
-    environ = {**os.environ, "SPARK_HOME": str(home), "SITE_TOKEN": "of-the-worker"}
+    environ = spark_environ(home) | {"SITE_TOKEN": "of-the-worker"}
     shape = Shape(masters=1, workers=1, recovery="filesystem", cores=4, memory_mb=4096)
     with LocalCluster(tmp_path_factory.mktemp("cluster"), shape, environ=environ) as running:
         yield running
@@ -96,7 +97,7 @@ def test_the_command_line_is_the_one_that_sparks_worker_builds(home: Path, tmp_p
     own = {"YARN_CONF_DIR": str(tmp_path), "JAVA_HOME": "/its/java"}
     command = Command("Main", (), own, ("/x.jar", "/y:/z", str(tmp_path)), (), ("-Dx=y", "-Dz=a b"))
     arguments = [*(f"env:{name}={text}" for name, text in own.items()), *(f"cp:{entry}" for entry in command.class_path_entries)]
-    builder = ["java", "-Xmx256m", "-cp", f"{home}/jars/*", str(tmp_path / "Builder.java"), str(home), "512"]
+    builder = [jdk_program(home, "java"), "-Xmx256m", "-cp", f"{home}/jars/*", str(tmp_path / "Builder.java"), str(home), "512"]
     done = subprocess.run(
         [*builder, *arguments, *command.java_opts],
         env={**environ, "SPARK_SCALA_VERSION": scala},
@@ -169,8 +170,8 @@ def test_spark_exits_when_the_connection_to_its_shim_closes(home: Path, tmp_path
         program = tmp_path / "sleep.py"
         program.write_text("import time\ntime.sleep(300)\n")
         wrapped = ["org.apache.spark.deploy.worker.DriverWrapper", watched.url, str(program), "org.apache.spark.deploy.PythonRunner"]
-        command = ["java", "-Xmx256m", "-cp", f"{home}/jars/*", *wrapped, str(program), ""]
-        environ = {"PATH": os.environ["PATH"], "SPARK_HOME": str(home), "SPARK_LOCAL_IP": "127.0.0.1"}
+        command = [jdk_program(home, "java"), "-Xmx256m", "-cp", f"{home}/jars/*", *wrapped, str(program), ""]
+        environ = {"PATH": os.environ["PATH"], "SPARK_HOME": str(home), "SPARK_LOCAL_IP": "127.0.0.1"} | runtime_variables(home)
         with (tmp_path / "log").open("wb") as log:
             process = subprocess.Popen(command, env=environ, stdout=log, stderr=log, start_new_session=True)
         try:
