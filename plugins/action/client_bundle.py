@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ansible.utils.display import Display
 
@@ -23,6 +23,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_registry, web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import new_defaults
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import format_problems
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import files as config_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import COPIED_FILE
@@ -30,6 +33,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.process
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.inventory_reader import InventoryReader
 
 TEMPLATES = ("README.md", "env.sh", "log4j2.properties", "spark-defaults.conf")
 PROXY_UNIT = "sparkd-proxy.service"
@@ -70,6 +74,7 @@ class ActionModule(HostAction):
         name = str(self.variables["client_name"])
         if not web_logins.NAME.fullmatch(name):
             raise ValueError(f"client_name is '{name}'. Use only letters, digits and the characters _.@+-'|#")
+        self._require_accepted_defaults()
         directory = Path(self.variables["client_dir"]).expanduser().resolve()
         try:
             if directory.exists() and not (directory / MARKER).exists() and any(directory.iterdir()):
@@ -82,6 +87,18 @@ class ActionModule(HostAction):
             f"The bundle {'would be' if self._task.check_mode else 'is'} in {directory}. Keep it private, and see its README.md. "
             f"To use it on this machine, run: . {shlex.quote(str(directory / 'env.sh'))}"
         )
+
+    def _require_accepted_defaults(self) -> None:
+        """Raise ValueError if the bundle would get defaults that the deployed cluster does not have yet."""
+        layouts = self._task_result_field_by_master("deployed_defaults", "layout")
+        masters = {host: cast(LayoutFacts, layout) for host, layout in layouts.items() if layout}
+        # Reading the whole inventory is slow, and only a cluster of an earlier release needs it.
+        if not masters or new_defaults.has_current_defaults(masters.values()):
+            return
+        inventory = InventoryReader(self._loader, self.task_vars).read_inventory(hosts_with_facts=(), other_groups=(), other_variables=())
+        problems = list(new_defaults.check_masters_have_accepted_defaults(inventory, masters))
+        if problems:
+            raise ValueError(make_commands_runnable(format_problems(problems, inventory.host_names, "on the hosts")))
 
     def _build_bundle_files(self, name: str, existing: Mapping[str, bytes]) -> dict[str, bytes]:
         variables = self.variables

@@ -23,7 +23,7 @@ def deploy(root: Path) -> None:
         (root / name).write_text(text)
 
 
-def play(root: Path, *arguments: str, **extra: object) -> tuple[int, str]:
+def play(root: Path, *arguments: str, playbook: Path = ROOT / "playbooks/client.yml", **extra: object) -> tuple[int, str]:
     (root / "ssh").write_text("#!/bin/sh\nexit 255\n")
     (root / "ssh").chmod(0o755)
     hosts = {
@@ -34,6 +34,6 @@ def play(root: Path, *arguments: str, **extra: object) -> tuple[int, str]:
     paths = dict.fromkeys(("cluster_master_secrets_dir", "cluster_ca_dir", "cluster_access_dir", "cluster_tls_dir"), str(root))
     given = {"ansible_become": False, "client_name": "ada", "client_dir": str(root / "bundle"), **paths}
     given |= {"cluster_secure": False, "certificates_validity_days": 730, **extra}
-    code, output = run(root / "hosts.json", ROOT / "playbooks/client.yml", "-e", json.dumps(given), "-v", "--diff", *arguments)
+    code, output = run(root / "hosts.json", playbook, "-e", json.dumps(given), "-v", "--diff", *arguments)
     assert SPARK_SECRET not in output and "PRIVATE KEY" not in output
     return code, " ".join(output.split())

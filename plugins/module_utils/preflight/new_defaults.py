@@ -7,7 +7,7 @@ not record that line, but from 0.6.0 on, the masters record the values of the se
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import to_property_text
@@ -48,12 +48,32 @@ def check_new_defaults_accepted(needs: NeedsByHost, facts: FactsByHost) -> Itera
     """Require the user's consent once. `facts` must include the masters outside this run."""
     if any(need["new_defaults"]["accepted"] for need in needs.values()):
         return
-    if any(measured["layout"].get("defaults_record") == CURRENT_DEFAULTS for measured in facts.values()):
+    if has_current_defaults(measured["layout"] for measured in facts.values()):
         return
     masters = [host for host, measured in facts.items() if measured["layout"]["has_spark"] and "master" in measured["security"]["services"]]
     differences: set[str] = set()
     for host in masters:
         differences.update(_find_changed_defaults(needs[host]["new_defaults"], facts[host]["layout"], needs[host]["daemons"]))
+    yield from _report_changed_defaults(masters, differences)
+
+
+def check_masters_have_accepted_defaults(inventory: Inventory, masters: Mapping[str, LayoutFacts]) -> Iterator[Problem]:
+    """Make the same check for a playbook without the full preflight. `masters` has the facts of the deployed masters."""
+    wanted = {host: build_expected_defaults(inventory, host) for host in masters}
+    if has_current_defaults(masters.values()) or any(request["accepted"] for request in wanted.values()):
+        return
+    differences: set[str] = set()
+    for host, layout in masters.items():
+        differences.update(_find_changed_defaults(wanted[host], layout, inventory.values[host].get("spark_daemons", "")))
+    yield from _report_changed_defaults(masters, differences)
+
+
+def has_current_defaults(layouts: Iterable[LayoutFacts]) -> bool:
+    """Return whether site.yml has applied the current defaults to any of the hosts."""
+    return any(layout.get("defaults_record") == CURRENT_DEFAULTS for layout in layouts)
+
+
+def _report_changed_defaults(masters: Collection[str], differences: Collection[str]) -> Iterator[Problem]:
     if differences:
         problem = (
             'An earlier release deployed this cluster. The defaults of cluster_defaults: "0.7" now apply to every cluster, and would '

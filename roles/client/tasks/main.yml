@@ -30,6 +30,11 @@
         locks: true
       register: __client_python
 
+    - name: Read which defaults are deployed
+      deployed_defaults:
+        conf_dir: "{{ spark_conf_dir }}"
+      register: __client_deployed_defaults
+
     - name: Read the cluster's portable defaults
       untrusted_file:
         src: "{{ spark_conf_dir }}/portable-defaults.conf"

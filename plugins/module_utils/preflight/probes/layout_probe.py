@@ -13,6 +13,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts
 
 
+def probe_deployed_defaults(conf_dir: str, root: Path) -> LayoutFacts:
+    """Return the input of new_defaults.py."""
+    directory = root / conf_dir.lstrip("/")
+    return {
+        "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
+        "defaults_record": str(untrusted_files.read_text_or_empty(directory / DEFAULTS_RECORD)),
+        "has_adaptive_defaults": "SPARKD_DEFAULTS" in untrusted_files.read_text_or_empty(directory / "spark-defaults.conf"),
+    }
+
+
 def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
     """Return the input of layout.py.
 
@@ -34,11 +44,9 @@ def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> Lay
     result: LayoutFacts = {
         "address": own,
         "bindable": [name for name, address in addresses.items() if address == own and network_probe.is_own_non_loopback_address(name)],
-        "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
         "network_test": read_host_file(network_probe.RECORD).strip(),
-        "defaults_record": read_host_file(f"{conf}/{DEFAULTS_RECORD}"),
-        "has_adaptive_defaults": "SPARKD_DEFAULTS" in read_host_file(f"{conf}/spark-defaults.conf"),
     }
+    result.update(probe_deployed_defaults(conf, root))
     if request["master"]:
         result["addresses"] = " ".join(f"{name}={address}" for name, address in addresses.items())
         result["capacities"] = read_host_file(f"{conf}/{CAPACITY_RECORD}")
