@@ -179,10 +179,22 @@ def test_a_bundle_has_each_hosts_downloads_and_no_password(site: Path) -> None:
     assert downloads == {b"zookeeper", b"scala", b"jar", b"x64", b"arm", b"python"}
 
 
+def test_the_controllers_requirements_are_those_of_pyproject() -> None:
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    assert list(bundle_writer.CONTROLLER) == project["dependencies"]
+    assert project["requires-python"] == f">={bundle_writer.CONTROLLER_PYTHONS[0]}"
+
+
+def test_the_controllers_platforms_exclude_the_older_pythons_of_hosts() -> None:
+    assert bundle_writer.parse_platforms("bundle_controller_platforms", []) == [Target("3.15", "x86_64"), Target("3.15", "aarch64")]
+    assert Target("3.11", "x86_64") in bundle_writer.parse_platforms("bundle_host_platforms", [])
+    with pytest.raises(ArtifactError, match=r"contains 3\.14-x86_64.*Choose from: 3\.15-x86_64, 3\.15-aarch64\."):
+        bundle_writer.parse_platforms("bundle_controller_platforms", ["3.14-x86_64"])
+
+
 @pytest.mark.gate
 def test_the_controllers_packages_resolve_without_an_index(site: Path) -> None:
-    requirements = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
-    assert list(bundle_writer.CONTROLLER) == requirements
+    requirements = list(bundle_writer.CONTROLLER)
     options = ["--dry-run", "--ignore-installed", "--no-index", f"--find-links={site}/bundle/controller"]
     requirements += tomllib.loads((ROOT / "daemons/sparkd/pyproject.toml").read_text())["project"]["dependencies"]
     subprocess.run([sys.executable, "-m", "pip", "--isolated", "install", "-q", *options, *requirements, wheels.SETUPTOOLS], check=True)

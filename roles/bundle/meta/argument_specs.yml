@@ -14,7 +14,7 @@ argument_specs:
         elements: str
         default: []
       bundle_controller_platforms:
-        description: Python versions and architectures of the offline controller. Empty means all that sparkd supports.
+        description: Platforms of the offline controller, `3.15-x86_64` or `3.15-aarch64`. Empty means both.
         type: list
         elements: str
         default: []

@@ -23,16 +23,18 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 
 #: The controller's Python dependencies. They are repeated from pyproject.toml, because an installed collection lacks that file.
 CONTROLLER = (
-    "ansible-core>=2.19,<2.23",
-    "bcrypt>=4.1,<6",
-    "cryptography>=45,<50",
+    "ansible-core>=2.22,<2.23",
+    "bcrypt>=5.1,<6",
+    "cryptography>=49,<50",
     "jinja2>=3.1,<4",
     "kazoo>=2.11,<2.12",
-    "paramiko>=3.5,<6",
-    "pip>=22.3",
-    "uv>=0.13,<1",
-    "webencodings>=0.5.1,<1",
+    "paramiko>=5.1,<6",
+    "pip>=26.2",
+    "uv>=0.14,<1",
+    "webencodings>=0.6.1,<1",
 )
+#: The controller's Python versions. The first must match requires-python in pyproject.toml.
+CONTROLLER_PYTHONS = ("3.15",)
 FOLDERS = ("spark", "downloads", "wheels", "controller")
 TITLE = "spark-ha offline bundle\n"
 README = f"""{TITLE}
@@ -52,8 +54,9 @@ The bundle contains no operating system packages.
 
 
 def parse_platforms(variable: str, given: Sequence[object]) -> list[Target]:
-    """Return the platforms that a variable lists, or all supported platforms if it is empty. Raises ArtifactError."""
-    known = {str(target): target for target in (Target(python, machine) for python in PYTHONS for machine in MACHINES)}
+    """Return the platforms that a variable lists, or all its supported platforms if it is empty. Raises ArtifactError."""
+    pythons = CONTROLLER_PYTHONS if variable == "bundle_controller_platforms" else PYTHONS
+    known = {str(target): target for target in (Target(python, machine) for python in pythons for machine in MACHINES)}
     if unknown := [str(name) for name in given if str(name) not in known]:
         raise ArtifactError(f"{variable} contains {unknown[0]}, which is not a supported platform. Choose from: {', '.join(known)}.")
     return [target for name, target in known.items() if not given or name in given]
