@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable
 from urllib.parse import SplitResult, unquote, urlsplit
 
@@ -49,5 +48,14 @@ def add_login(url: str, logins: Iterable[str]) -> str:
             candidates[address.path] = _split_url(login).netloc
     if not candidates:
         return url
-    closest = max(candidates, key=lambda path: len(os.path.commonprefix([path, parts.path])))  # noqa: RUF071 These are parts of URLs.
+    closest = max(candidates, key=lambda path: _common_prefix_length(path, parts.path))
     return parts._replace(netloc=candidates[closest]).geturl()
+
+
+def _common_prefix_length(first: str, second: str) -> int:
+    length = 0
+    for left, right in zip(first, second, strict=False):
+        if left != right:
+            break
+        length += 1
+    return length
