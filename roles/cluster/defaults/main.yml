@@ -132,14 +132,14 @@ java_home: "" # JAVA_HOME of an existing JRE on the hosts. If empty, a JRE is fo
 java_version: 0 # Major Java version.
 java_archive: "" # Tar archive of a JRE or JDK, such as Eclipse Temurin, as a path on the controller or a URL.
 java_archive_checksum: "" # Checksum of java_archive, as sha256:... or sha512:.... Required if java_archive is set.
-python_version: "" # Minor version of the hosts' Python, from 3.11 to 3.14.
+python_version: "" # Minor version of the hosts' Python, from 3.11 to 3.15.
 python_archive: "" # Tar archive of a relocatable Python, such as python-build-standalone, as a path on the controller or a URL.
 python_archive_checksum: "" # Checksum of python_archive, as sha256:... or sha512:.... Required if python_archive is set.
 python_extra_versions: [] # Additional minor versions of Python for jobs, such as ["3.12", "3.14"].
 scala_home: /opt/scala/current # Symlink to the active Scala version. The role scala creates it. Sets SCALA_HOME.
 sparkd_install_root: /opt/sparkd # Directory that holds the installed sparkd versions and the symlink `current`.
 sparkd_home: "{{ sparkd_install_root }}/current" # Symlink to the active sparkd version.
-sparkd_python: "{{ cluster_python }}" # Python interpreter that runs sparkd on the hosts, from 3.11 to 3.14.
+sparkd_python: "{{ cluster_python }}" # Python interpreter that runs sparkd on the hosts, from 3.11 to 3.15.
 # Directory on the hosts for sparkd's generated secrets, readable by root and spark_group.
 sparkd_secrets_dir: "{{ spark_state_dir }}/secrets"
 # Download cache on the controller.

@@ -585,7 +585,7 @@ argument_specs:
         default: ""
       python_version:
         description: >-
-          Minor version of the hosts' Python, from 3.11 to 3.14. If empty, a deployed host keeps its Python, and a new host gets the version
+          Minor version of the hosts' Python, from 3.11 to 3.15. If empty, a deployed host keeps its Python, and a new host gets the version
           that most hosts can use.
         type: raw
         default: ""
@@ -604,7 +604,7 @@ argument_specs:
         description: >-
           Additional minor versions of Python for jobs, such as ["3.12", "3.14"]. Every Spark host gets each version with
           spark_python_packages. Adding a version moves the projects that prefer it in .python-version or .venv to that version at their
-          next submission. An entry is a version from 3.11 to 3.14, which is downloaded from python-build-standalone, or a mapping with
+          next submission. An entry is a version from 3.11 to 3.15, which is downloaded from python-build-standalone, or a mapping with
           `version`, `archive` (a path on the controller or a URL) and `checksum`.
         type: list
         elements: raw
@@ -622,7 +622,7 @@ argument_specs:
         type: path
         default: !unsafe "{{ sparkd_install_root }}/current"
       sparkd_python:
-        description: Python interpreter that runs sparkd on the hosts, from 3.11 to 3.14. Defaults to the link /opt/spark-ha/python3.
+        description: Python interpreter that runs sparkd on the hosts, from 3.11 to 3.15. Defaults to the link /opt/spark-ha/python3.
         type: path
         default: !unsafe "{{ cluster_python }}"
       sparkd_secrets_dir:

@@ -23,6 +23,8 @@ from .versions import Offer, allows_python, describe_python_conflict, range_allo
 _PYTHON_MINORS = range(40)
 #: These versions satisfy Spark 4.0 to 4.3. A lock for Spark 3 often has older versions, which hide those of the cluster.
 _SPARK_4_PACKAGES = {"pandas": "pandas>=2.2,<3", "pyarrow": "pyarrow>=18"}
+#: pandas 2 has no wheels from this Python version on.
+_FIRST_PYTHON_WITHOUT_PANDAS_2 = Version("3.15")
 
 
 def check_declared_python(project: Project, platform: Platform, notice: Notice) -> None:
@@ -129,7 +131,7 @@ def _report_pyspark_compatibility(project: Project, ranges: dict[str, SpecifierS
     warning = f"warning: {project.source_name} has {name}{requested}, but the job uses {cluster}. Test the project with that version."
     is_for_spark_3 = any(range_allows_minor_version(requested, f"3.{minor}") for minor in range(6))
     if is_for_spark_3 and any(Version(minor).major >= 4 for minor in tools.platform.spark):
-        warning += f" {_spark_4_migration_advice(packages)}"
+        warning += f" {_spark_4_migration_advice(packages, tools.platform.python_minor_version)}"
     tools.notice(f"{warning} {_suggest_spark_version(requested, tools.platform.offer)}".rstrip())
 
 
@@ -144,10 +146,13 @@ def _suggest_spark_version(requested: SpecifierSet, offer: Offer) -> str:
     return ""
 
 
-def _spark_4_migration_advice(packages: Sequence[Package]) -> str:
+def _spark_4_migration_advice(packages: Sequence[Package], python: str) -> str:
     """Return the changes with which a project for Spark 3 runs on Spark 4."""
     remedy = "Spark 4 fails on invalid casts and arithmetic. For Spark 3's results, pass --conf spark.sql.ansi.enabled=false."
-    needed = [_SPARK_4_PACKAGES[package.name] for package in packages if package.name in _SPARK_4_PACKAGES]
+    requirements = dict(_SPARK_4_PACKAGES)
+    if Version(python) >= _FIRST_PYTHON_WITHOUT_PANDAS_2:
+        requirements["pandas"] = "pandas>=2.2,<3.1"  # pyspark.pandas fails to import with pandas 3.1.
+    needed = [requirements[package.name] for package in packages if package.name in requirements]
     if find_unmet_requirement(map(Requirement, needed), packages):
         remedy += f" For toPandas and pandas UDFs, change the dependencies to {' and '.join(needed)}."
     return remedy

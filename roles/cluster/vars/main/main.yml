@@ -204,13 +204,17 @@ cluster_spark_java: "{{ cluster_unit_variables.spark_environment.JAVA_HOME | def
 
 # The Python that this project uses on a host. The role python creates this link.
 cluster_python: /opt/spark-ha/python3
-# The default of spark_python_packages. Spark 4.3 does not fully support pandas 3.
+# The default of spark_python_packages. Spark 4.3 does not fully support pandas 3, but pandas 2 has no wheels for Python 3.15.
+# pyspark.pandas fails to import with pandas 3.1.
 cluster_pandas_packages: "{{ cluster_pandas_packages_by_spark['3' if cluster_spark_line.startswith('3.') else '4'] }}"
 cluster_pandas_packages_by_spark:
   "3":
-    - pandas>=2.2,<3
+    - pandas>=2.2,<3; python_version < '3.15'
+    - pandas>=3,<3.1; python_version >= '3.15'
     # Recent versions of pyarrow fail to import with numpy 1, but do not declare that requirement.
-    - pyarrow>=18,<23
+    - pyarrow>=18,<23; python_version < '3.15'
+    # Only a Spark 4 in spark_extra_versions uses Python 3.15, but an offline bundle needs wheels for all Pythons.
+    - pyarrow>=23; python_version >= '3.15'
     # pyspark.pandas and pyspark.ml need numpy 1.
     - numpy<2; python_version < '3.13'
     # numpy 1 has no wheels for these Pythons. Without this entry, uv cannot lock an offline bundle for all Pythons.
@@ -218,7 +222,8 @@ cluster_pandas_packages_by_spark:
     # Spark 3.5 imports distutils, which Python 3.12 has removed.
     - setuptools; python_version >= '3.12'
   "4":
-    - pandas>=2.2,<3
+    - pandas>=2.2,<3; python_version < '3.15'
+    - pandas>=3,<3.1; python_version >= '3.15'
     - pyarrow>=18
     - numpy>=1.23.2
     # A Spark 3.5 in spark_extra_versions uses the same packages.

@@ -141,9 +141,11 @@ def test_the_warning_for_spark_3_names_the_ansi_setting(laptop, text, needs_sett
     assert ("--conf spark.sql.ansi.enabled=false" in laptop.notices) == needs_setting
 
 
-def test_the_warning_for_spark_3_names_the_pandas_version_for_spark_4(laptop):
+@pytest.mark.parametrize(("python", "advised"), [("3.14", "pandas>=2.2,<3"), ("3.15", "pandas>=2.2,<3.1")])
+def test_the_warning_for_spark_3_names_the_pandas_version_for_spark_4(laptop, python, advised):
+    laptop.cluster |= {"pythons": {f"{python} x86_64 2.36": "a"}, "python_versions": [f"{python}.1"]}
     laptop.publish("pandas", "1.5.3", "2.3")
     for requirement, is_too_old in (("pandas<2", True), ("pandas>=2.2,<3", False)):
         laptop.write({"requirements.txt": f"pyspark==3.5.6\n{requirement}"})
         laptop.send()
-        assert ("pandas>=2.2,<3" in laptop.notices) == is_too_old
+        assert (f"change the dependencies to {advised}. " in laptop.notices) == is_too_old
