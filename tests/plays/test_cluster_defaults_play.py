@@ -61,8 +61,10 @@ def expect(values):
                 "spark_silence_timeout_s": 0,
                 "spark_silence_restarts_drivers": False,
                 "spark_python_packages": [
-                    "pandas>=2.2,<3",
-                    "pyarrow>=18,<23",
+                    "pandas>=2.2,<3; python_version < '3.15'",
+                    "pandas>=3,<3.1; python_version >= '3.15'",
+                    "pyarrow>=18,<23; python_version < '3.15'",
+                    "pyarrow>=23; python_version >= '3.15'",
                     "numpy<2; python_version < '3.13'",
                     "numpy>=2; python_version >= '3.13'",
                     "setuptools; python_version >= '3.12'",

@@ -38,10 +38,18 @@ def build_expected_defaults(inventory: Inventory, host: str) -> NewDefaultsReque
     variables = inventory.values[host]
     explicit = {*inventory.given[host], *recommended.explicit_properties(variables)}
     settings = {name: variables[name] for name in COMPARED_VARIABLES if name in variables} | recommended.effective_spark_defaults(variables)
+    if "spark_python_packages" in settings and "spark_python_packages" not in explicit:
+        settings["spark_python_packages"] = _requirements_before_python_3_15(settings["spark_python_packages"])
     expected = {name: to_property_text(value) for name, value in settings.items() if name not in explicit}
     # The variable no longer exists, but the record shows whether jobs already inherited the cluster's properties.
     expected["spark_inherit_defaults"] = "true"
     return NewDefaultsRequest(accepted=bool(as_bool(variables.get(VARIABLE))), expected=expected)
+
+
+def _requirements_before_python_3_15(requirements: list[str]) -> list[str]:
+    """Return the default packages as 0.7.0 recorded them. The entries for Python 3.15 change no package of a deployed cluster."""
+    older = [entry for entry in requirements if not entry.endswith("; python_version >= '3.15'")]
+    return [entry.removesuffix("; python_version < '3.15'") for entry in older]
 
 
 def check_new_defaults_accepted(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
