@@ -39,7 +39,7 @@ def build_expected_defaults(inventory: Inventory, host: str) -> NewDefaultsReque
     explicit = {*inventory.given[host], *recommended.explicit_properties(variables)}
     settings = {name: variables[name] for name in COMPARED_VARIABLES if name in variables} | recommended.effective_spark_defaults(variables)
     if "spark_python_packages" in settings and "spark_python_packages" not in explicit:
-        settings["spark_python_packages"] = _requirements_before_python_3_15(settings["spark_python_packages"])
+        settings["spark_python_packages"] = _requirements_before_python_3_15(variables["spark_python_packages"])
     expected = {name: to_property_text(value) for name, value in settings.items() if name not in explicit}
     # The variable no longer exists, but the record shows whether jobs already inherited the cluster's properties.
     expected["spark_inherit_defaults"] = "true"

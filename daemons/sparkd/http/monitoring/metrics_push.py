@@ -40,7 +40,8 @@ class SerialThreadRunner:
         """Call a function in a thread after the previous call has finished. Cancelling the caller does not stop the function."""
         if self._running is not None:
             await asyncio.wait({self._running})
-        task = self._running = asyncio.ensure_future(asyncio.to_thread(function, *arguments))
+        task: asyncio.Task[T] = asyncio.create_task(asyncio.to_thread(function, *arguments))
+        self._running = task
         return await asyncio.shield(task)
 
 

@@ -209,7 +209,8 @@ class Descriptors:
         data, handles, limits = self._data, self._handles, self._limits
         self.at = at
         begin = at + 3
-        at = begin + _SHORT(data, at + 1)[0]
+        name_length: int = _SHORT(data, at + 1)[0]
+        at = begin + name_length
         name = self._read_class_name(begin, at)
         suid, flags, count = _HEAD.unpack_from(data, at)
         if flags & SC_EITHER == SC_EITHER:
