@@ -12,6 +12,8 @@ class LabScenario:
     #: The groups of scripts/bootstrap.
     tools: str = "check"
     needs_local_spark: bool = False
+    #: Whether a program on this machine needs the hosts' Python or Java, which are those of the older Spark versions.
+    needs_older_runtimes: bool = False
     #: The make variable, SEED or PREVIOUS_RELEASE, that the release scripts set and record with the result.
     variable: str = ""
     #: The stage of the release gate that runs the scenario. A scenario without a stage is a weekly part.
@@ -24,6 +26,7 @@ SCENARIOS = {
     "example-upgrade": LabScenario(
         "Upgrade the example inventory of PREVIOUS_RELEASE while jobs run",
         "-s -x tests/lab/upgrade tests/lab/older_release",
+        needs_older_runtimes=True,
         variable="PREVIOUS_RELEASE",
         gate_stage="upgrade",
     ),
@@ -58,27 +61,32 @@ SCENARIOS = {
         "Measure the loss of a host and disk load (RUNS=1; needs cc)",
         "-s tests/lab/host_loss",
         tools="check java",
+        needs_older_runtimes=True,
     ),
     "bench-stock": LabScenario(
         "Measure stock Spark through the crash, stop and power cut of host-loss",
         "-s tests/lab/stock_spark",
         tools="check java",
+        needs_older_runtimes=True,
         in_release_check=False,
     ),
     "unattended": LabScenario(
         "Test cleanup, backups, heartbeats and idle sessions",
         "-s tests/lab/unattended",
         tools="check java",
+        needs_older_runtimes=True,
     ),
     "versions": LabScenario(
         "Test extra Python and Spark versions, and job progress (needs micromamba)",
         "-s tests/lab/versions",
         tools="check java",
+        needs_older_runtimes=True,
     ),
     "connectors": LabScenario(
         "Test S3, Iceberg, Delta Lake, Kafka and PostgreSQL (needs micromamba)",
         "tests/lab/connectors",
         tools="check java connectors",
+        needs_older_runtimes=True,
     ),
     "damaged-hosts": LabScenario(
         "Test the diagnosis of firewalls, wrong names and failing services",
@@ -91,6 +99,7 @@ SCENARIOS = {
         "-s -x tests/lab/changing_hosts",
         tools="check java",
         needs_local_spark=True,
+        needs_older_runtimes=True,
     ),
     "new-ubuntu": LabScenario(
         "Deploy to hosts with sudo-rs, a sudo password and a firewall (needs micromamba)",

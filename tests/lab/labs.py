@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shlex
 import shutil
 import subprocess
@@ -14,7 +13,6 @@ from urllib.parse import urlparse
 
 import pytest
 import yaml
-from data_servers import spark_home
 
 from sparkd.client import rest
 
@@ -134,10 +132,11 @@ class Lab:
 
     def play_verbatim(self, *arguments, checkout: Path = ROOT, succeeds: bool = True) -> str:
         """Run a checkout's playbook, and return the output."""
+        programs = programs_of(checkout)
         done = subprocess.run(
-            [programs_of(checkout) / "ansible-playbook", "-i", self.inventory, *arguments],
+            [programs / "ansible-playbook", "-i", self.inventory, *arguments],
             cwd=checkout,
-            env=os.environ | {"ANSIBLE_COLLECTIONS_PATH": f"{checkout}/collections"},
+            env=os.environ | {"ANSIBLE_COLLECTIONS_PATH": f"{checkout}/collections", "PATH": f"{programs}:{os.environ['PATH']}"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -172,24 +171,6 @@ class Lab:
     def submit(self, *arguments, cwd: Path = ROOT, bundle: str = "ada", checkout: Path = ROOT) -> str:
         """Run a checkout's `sparkd submit`, and return its output."""
         return run(*self.bundle_command(programs_of(checkout) / "sparkd", "submit", *arguments, bundle=bundle), cwd=cwd).strip()
-
-    def start_client_driver(self, program: Path, options: str, stderr) -> subprocess.Popen:
-        """Start a PySpark program on this machine, as a notebook runs. Its standard input and output are pipes."""
-        home = spark_home(re.search(r"spark-(\d+\.\d+\.\d+)", self.on_host("spark-a", "ls /opt/spark"))[1])
-        environment = {
-            "SPARK_HOME": str(home),
-            "PYTHONPATH": os.pathsep.join(map(str, home.glob("python/lib/*.zip"))),
-            "PYSPARK_SUBMIT_ARGS": f"--conf spark.driver.host={GATEWAY} {options} pyspark-shell",
-        }
-        return subprocess.Popen(
-            self.bundle_command(sys.executable, program),
-            cwd=self.directory,
-            env=os.environ | environment,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=stderr,
-            text=True,
-        )
 
     @property
     def client(self) -> rest.Client:

@@ -10,6 +10,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from client_runtimes import start_client_driver
 from labs import until
 
 from sparkd.client import rest
@@ -26,7 +27,7 @@ class Session:
         self._directory = None
         self._job_start = 0.0
         options = f"--conf spark.dynamicAllocation.enabled=false --executor-cores 2 --total-executor-cores {TASK_SLOTS}"
-        self._driver = lab.start_client_driver(Path(__file__).with_name("job.py"), options, stderr=subprocess.STDOUT)
+        self._driver = start_client_driver(lab, Path(__file__).with_name("job.py"), options, stderr=subprocess.STDOUT)
         self._reader = threading.Thread(target=self._record_output)
         self._reader.start()
 

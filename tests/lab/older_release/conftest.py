@@ -1,7 +1,8 @@
 """One host that release 0.6.0 deploys from its own example inventory. That release is too old for a rolling upgrade."""
 
 import pytest
-from labs import NETWORK, ROOT, Scenario, run
+from labs import NETWORK, Scenario
+from release_checkouts import check_out_release
 
 OLDER_RELEASE = "a0cfde24"
 HOST = "spark-a"
@@ -19,11 +20,7 @@ VARIABLES = {
 @pytest.fixture(scope="package")
 def older(tmp_path_factory):
     """A checkout of OLDER_RELEASE with its own .venv."""
-    checkout = tmp_path_factory.mktemp("older")
-    run("git", "clone", "--shared", "--no-checkout", ROOT, checkout)
-    run("git", "checkout", "--quiet", OLDER_RELEASE, cwd=checkout)
-    run(checkout / "scripts/bootstrap")
-    return checkout
+    return check_out_release(OLDER_RELEASE, tmp_path_factory.mktemp("older"))
 
 
 @pytest.fixture(scope="package")

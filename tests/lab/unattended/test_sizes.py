@@ -4,6 +4,7 @@ import json
 import time
 from pathlib import Path
 
+from client_runtimes import start_client_driver
 from labs import until
 
 PROGRAMS = Path(__file__).with_name("programs")
@@ -14,7 +15,7 @@ def used_cores(lab):
 
 
 def test_the_nightly_job_runs_beside_an_idle_session(lab):
-    with (lab.directory / "notebook.log").open("w") as log, lab.start_client_driver(PROGRAMS / "notebook.py", "", log) as notebook:
+    with (lab.directory / "notebook.log").open("w") as log, start_client_driver(lab, PROGRAMS / "notebook.py", "", log) as notebook:
         try:
             executors = json.loads(notebook.stdout.readline())
             assert all(executor["blocks"] for executor in executors), executors

@@ -3,7 +3,8 @@
 import os
 
 import pytest
-from labs import ROOT, Scenario, run
+from labs import Scenario
+from release_checkouts import check_out_release
 
 from .workload import LARGE_HOST, LARGE_HOST_CORES, Workload
 
@@ -23,11 +24,7 @@ def previous(tmp_path_factory):
     """A checkout of PREVIOUS_RELEASE with its own .venv."""
     if not os.environ.get("PREVIOUS_RELEASE"):
         pytest.fail("PREVIOUS_RELEASE is not set. Set it to a commit, or run make lab-test SCENARIO=example-upgrade.", pytrace=False)
-    checkout = tmp_path_factory.mktemp("previous")
-    run("git", "clone", "--shared", "--no-checkout", ROOT, checkout)
-    run("git", "checkout", "--quiet", os.environ["PREVIOUS_RELEASE"], cwd=checkout)
-    run(checkout / "scripts/bootstrap")
-    return checkout
+    return check_out_release(os.environ["PREVIOUS_RELEASE"], tmp_path_factory.mktemp("previous"))
 
 
 @pytest.fixture(scope="package")

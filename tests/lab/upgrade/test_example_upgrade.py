@@ -45,6 +45,11 @@ def deployed_settings(lab):
     return settings
 
 
+def python_environments(lab):
+    """Return a pair of host and directory for each installed environment of spark_python_packages."""
+    return {(host, path) for host in lab.hosts for path in lab.on_host(host, "ls -d /opt/spark-ha/packages/env-*").split()}
+
+
 def deployment_warnings(lab):
     return [warning for warning in lab.healthy_status()["warnings"] if re.search("missed a change|is stale|restarts are pending", warning)]
 
@@ -105,8 +110,11 @@ def test_work_continues_through_an_upgrade_with_an_unchanged_inventory(lab, work
     records = workload.records()
     jvms = workload.jvms()
     settings = deployed_settings(lab)
+    environments = python_environments(lab)
     upgrade(lab)
     assert deployed_settings(lab) == settings
+    # A release with other default packages builds a new environment, but the running streams still need the old one.
+    assert python_environments(lab) >= environments
     kill_the_leader(lab)
     workload.expect_that_the_stream_continues()
     workload.expect_new_rows("client-mode")

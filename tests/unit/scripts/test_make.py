@@ -58,6 +58,12 @@ def test_a_scenario_installs_its_tools_and_gets_the_variables(make):
     assert re.fullmatch(r"pytest .* tests/lab/damaged_hosts \| 7 3 abc", tests)
 
 
+@pytest.mark.parametrize(("name", "is_installed"), [("example-upgrade", True), ("host-loss", True), ("faults", False)])
+def test_only_a_scenario_that_needs_the_older_runtimes_installs_them(make, name, is_installed):
+    *preparations, _ = make("lab-test", f"SCENARIO={name}").stdout.splitlines()
+    assert any(line.startswith("scripts/spark-homes --download 3.5 |") for line in preparations) == is_installed
+
+
 @pytest.mark.parametrize(("stage", "completed"), [("Tools", 0), ("Lab scenario faults-", 1)])
 def test_a_failed_stage_ends_the_scenario(make, stage, completed):
     done = make("lab-test", "SCENARIO=faults", f"FAIL={stage}")
