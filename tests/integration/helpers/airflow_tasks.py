@@ -20,6 +20,7 @@ import shlex
 import socket
 import subprocess
 import sys
+import sysconfig
 import tempfile
 import threading
 import time
@@ -68,7 +69,7 @@ if "SPARK_DRIVER_ID" in os.environ:  # With small log files, rotation deletes a 
 def airflow_python() -> Path:
     """Return the Python of Airflow's virtual environment, which is created on first use."""
     cache = Path(os.environ.get("SPARK_HA_CACHE") or Path.home() / ".cache" / "spark-ha")
-    directory = cache / f"airflow-{AIRFLOW}-provider-{PROVIDER}"
+    directory = cache / f"airflow-{AIRFLOW}-provider-{PROVIDER}-python-{sysconfig.get_python_version()}"
     directory.mkdir(parents=True, exist_ok=True)
     python = directory / "bin" / "python"
     marker = directory / "installed"

@@ -27,7 +27,8 @@ from sparkd.up import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
 JAR = ROOT / "roles/spark_connect/files/cache-cleaner.jar"
-CLIENT_PACKAGES = ("grpcio", "grpcio-status", "googleapis-common-protos", "pandas<3", "pyarrow", "zstandard", "pyyaml")
+#: pandas 2 has no wheels for Python 3.15, so the client has pandas 3, as a host with that Python does.
+CLIENT_PACKAGES = ("grpcio", "grpcio-status", "googleapis-common-protos", "pandas>=3,<4", "pyarrow", "zstandard", "pyyaml")
 #: The client evaluates one expression per input line, and prints the result or the error.
 CLIENT = """\
 import json, sys, traceback

@@ -44,6 +44,8 @@ def test_a_plain_udf_needs_no_packages_and_a_pandas_udf_uses_the_launcher(tmp_pa
         variables |= {"spark_warehouse_dir": ""}
         environ = environment(home, tmp_path / "conf", settings.build_spark_properties(variables, "", has_key_store=False))
         environ |= {"PYSPARK_DRIVER_PYTHON": str(client_python()), "PYSPARK_PYTHON": str(tmp_path / "bare/bin/python3")}
+        # spark-submit writes the driver's Python warnings to stdout.
+        environ["PYTHONWARNINGS"] = "ignore:PySpark does not yet fully support pandas"
         command = [home / "bin/spark-submit", program, script]
         done = subprocess.run(command, env=environ, cwd=tmp_path, capture_output=True, text=True, timeout=MARGIN_S)
     assert done.stdout.splitlines() == ["plain 42 None", "pandas 42"], done.stdout + done.stderr[-4000:]
