@@ -31,6 +31,9 @@ from sparkd.util.jws import sign
 #: A script that lists the visible elements whose content is cut, or that need horizontal scrolling.
 CLIPPED = """() => [document.documentElement, ...document.querySelectorAll(".table, .table small, .attention *")]
   .filter((element) => element.clientWidth > 1 && element.scrollWidth > element.clientWidth + 1).map((element) => element.innerText)"""
+#: A script that returns the left edge of each visible Kill button. A live update could replace a button between the steps of a locator.
+KILL_BUTTON_POSITIONS = """() => [...document.querySelectorAll("button[aria-label^=Kill]")]
+  .filter((button) => button.checkVisibility({visibilityProperty: true})).map((button) => button.getBoundingClientRect().x)"""
 
 
 @pytest.fixture
@@ -68,7 +71,7 @@ def test_the_first_screen_has_the_failed_run_and_no_row_is_cut(page: Page, world
     expect(link).to_be_in_viewport()
     expect(page.get_by_role("table", name="Schedules")).to_contain_text("is in use by")
     assert page.evaluate(CLIPPED) == [] and low_contrast_text(page) == []
-    assert [button.bounding_box()["x"] < width - 40 for button in page.get_by_role("button", name="Kill").all()] == [True, True]
+    assert [x < width - 40 for x in page.evaluate(KILL_BUTTON_POSITIONS)] == [True, True]
 
     link.click()
     bar = page.get_by_role("figure", name="History").get_by_role("link", name="2027-01-01 02:00 +00:00: FAILED")
