@@ -20,7 +20,7 @@ GROUPS = {"spark_connect": {"spark-b": {}}}
 
 @pytest.fixture(scope="package")
 def scenario():
-    pythons = {"python_extra_versions": [inventory_entry("3.12"), inventory_entry("3.14")]}
+    pythons = {"python_extra_versions": [inventory_entry("3.12"), inventory_entry("3.15")]}
     return Scenario("versions", VARIABLES | pythons, GROUPS)
 
 

@@ -10,6 +10,8 @@ from labs import ROOT, run
 
 PROGRAMS = Path(__file__).parent / "programs"
 DIRECTORY = CACHE / "conda-pythons"
+#: pandas 2 has no wheels for Python 3.15, and pyspark.pandas fails to import with pandas 3.1.
+PANDAS_FOR_3_15 = "pandas>=3,<3.1"
 
 
 def interpreter(version):

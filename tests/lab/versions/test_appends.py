@@ -1,15 +1,15 @@
 """However a driver is started, its append does not publish the tasks of a crashed append."""
 
 import json
-import os
 import shlex
 import shutil
 import uuid
 
 import pytest
+from client_runtimes import client_environ
 from labs import GATEWAY, run
 
-from .pythons import PROGRAMS, new_project
+from .pythons import PANDAS_FOR_3_15, PROGRAMS, new_project
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def on_hosts(table):
 
 
 def environment_of(project):
-    return os.environ | {"PATH": f"{project}/.venv/bin:{os.environ['PATH']}"}
+    return client_environ(project / ".venv")
 
 
 def test_a_driver_in_cluster_mode(lab, table):
@@ -44,11 +44,11 @@ def test_a_driver_in_client_mode_on_a_host(lab, table):
 
 def test_a_driver_with_a_client_bundle(lab, table, tmp_path):
     # This machine has the shared directory at another path than the executors.
-    project = new_project(tmp_path, "3.14", "pyspark")
+    project = new_project(tmp_path, "3.15", "pyspark")
     options = {"PYSPARK_SUBMIT_ARGS": f"--master local[1] --conf spark.driver.host={GATEWAY} pyspark-shell"}
     run(*lab.bundle_command("python3", "append.py", table), cwd=project, env=environment_of(project) | options)
 
 
 def test_a_connect_server(lab, table, tmp_path):
-    project = new_project(tmp_path, "3.14", "pyspark-client")
+    project = new_project(tmp_path, "3.15", "pyspark-client", PANDAS_FOR_3_15)
     run(*lab.bundle_command("python3", "append.py", on_hosts(table), scripts=("connect.sh",)), cwd=project, env=environment_of(project))

@@ -1,22 +1,22 @@
 """Projects, notebooks and Connect clients with their own Python and Spark versions."""
 
 import json
-import os
 import subprocess
 import uuid
 
 import pytest
 import yaml
+from client_runtimes import client_environ
 from labs import GATEWAY, NETWORK, ROOT, run, until
 
-from .pythons import inventory_entry, new_project, uv
+from .pythons import PANDAS_FOR_3_15, inventory_entry, new_project, uv
 
 SPARKD = ROOT / ".venv/bin/sparkd"
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory):
-    return new_project(tmp_path_factory.mktemp("newest"), "3.14", "pyspark", "pandas", "pyarrow")
+    return new_project(tmp_path_factory.mktemp("newest"), "3.15", "pyspark", PANDAS_FOR_3_15, "pyarrow")
 
 
 @pytest.fixture(scope="module")
@@ -44,10 +44,10 @@ def try_submit(lab, project, *options):
 
 
 def test_a_new_uv_project_has_the_same_versions_as_with_uv_run(lab, project):
-    local = last_report(uv(project, "3.14", "run", "report.py"))
+    local = last_report(uv(project, "3.15", "run", "report.py"))
     remote = last_report(lab.submit("--follow", "--project", ".", "--py", "report.py", cwd=project))
     print(remote)
-    assert_udf_ran(remote, "3.14")
+    assert_udf_ran(remote, "3.15")
     assert (remote["python"], remote["packages"]) == (local["python"], local["packages"])
     assert remote["cast"] == "error"
 
@@ -60,21 +60,18 @@ def test_a_project_that_is_locked_to_spark_3_gets_its_result(lab, spark3_project
 
 
 def test_a_client_mode_session_runs_a_udf(lab, project):
-    environment = os.environ | {
-        "PATH": f"{project}/.venv/bin:{os.environ['PATH']}",
-        "PYSPARK_SUBMIT_ARGS": f"--conf spark.driver.host={GATEWAY} pyspark-shell",
-    }
+    environment = client_environ(project / ".venv") | {"PYSPARK_SUBMIT_ARGS": f"--conf spark.driver.host={GATEWAY} pyspark-shell"}
     earlier = {application["id"] for application in lab.client.applications()}
     output = run(*lab.bundle_command("python3", "report.py"), cwd=project, env=environment)
-    assert_udf_ran(last_report(output), "3.14")
+    assert_udf_ran(last_report(output), "3.15")
     assert {application["id"] for application in lab.client.applications()} - earlier, "the session did not use the cluster"
 
 
 def test_a_connect_client_runs_a_udf(lab, tmp_path):
-    new_project(tmp_path, "3.14", "pyspark-client")
-    environment = os.environ | {"PATH": f"{tmp_path}/.venv/bin:{os.environ['PATH']}"}
+    new_project(tmp_path, "3.15", "pyspark-client", PANDAS_FOR_3_15)
+    environment = client_environ(tmp_path / ".venv")
     output = run(*lab.bundle_command("python3", "report.py", scripts=("connect.sh",)), cwd=tmp_path, env=environment)
-    assert_udf_ran(last_report(output), "3.14")
+    assert_udf_ran(last_report(output), "3.15")
 
 
 def test_a_second_deployment_changes_nothing(lab):
@@ -90,17 +87,17 @@ def test_an_added_worker_has_all_versions(lab, project):
     lab.start_hosts()
     lab.play("playbooks/add_workers.yml", "-e", "new_workers=spark-d")
     assert [worker["state"] for worker in lab.client.workers()] == ["ALIVE"] * 4
-    for version in ("3.12", "3.14"):
+    for version in ("3.12", "3.15"):
         command = f"/opt/spark-ha/packages/{version}/python3 -c 'import pandas, sys; print(sys.version)'"
         assert lab.on_host("spark-d", command).startswith(version)
     accepted = try_submit(lab, project, "--dry-run")
-    assert accepted.returncode == 0 and "Using Python 3.14" in accepted.stderr, accepted.stderr
+    assert accepted.returncode == 0 and "Using Python 3.15" in accepted.stderr, accepted.stderr
 
 
 @pytest.mark.lab_last
 def test_jobs_keep_their_python_through_an_update_a_removal_a_failover_and_a_retry(lab, project, spark3_project):
     jobs = {}
-    for python, directory, options in (("3.14", project, ()), ("3.12", spark3_project, ("--spark-version", "3.5"))):
+    for python, directory, options in (("3.15", project, ()), ("3.12", spark3_project, ("--spark-version", "3.5"))):
         gate = lab.shared_directory(uuid.uuid4().hex)
         program = ("--project", ".", "--py", "report.py", "--", f"/srv/shared/{gate.name}")
         jobs[python] = (lab.submit("--retries", "1", *options, *program, cwd=directory), gate)
