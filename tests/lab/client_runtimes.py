@@ -15,6 +15,8 @@ from spark_runtimes import older_java_home, older_python
 
 HOSTS_PYTHON = "3.11"
 HOSTS_JAVA = "17"
+#: PySpark needs these packages for Spark Connect. The hosts' default packages have the same major version of pandas.
+CONNECT_PACKAGES = ("grpcio", "grpcio-status", "googleapis-common-protos", "pandas>=2.2,<3", "pyarrow", "zstandard", "pyyaml")
 
 
 def create_virtualenv(directory: Path, *packages: str) -> Path:
@@ -34,6 +36,11 @@ def cached_virtualenv(name: str, *packages: str) -> Path:
         create_virtualenv(directory, *packages)
         record.write_text("\n".join(packages))
     return directory
+
+
+def connect_virtualenv() -> Path:
+    """Return a virtual environment with the hosts' Python version for a Connect client that uses a Spark installation's PySpark."""
+    return cached_virtualenv("connect", *CONNECT_PACKAGES)
 
 
 def client_environ(virtualenv: Path | None = None) -> dict[str, str]:

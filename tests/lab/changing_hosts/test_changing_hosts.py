@@ -1,14 +1,13 @@
 """The procedures of docs/hosts.md and docs/scaling.md on the example inventory. Each test continues with the previous test's cluster."""
 
 import json
-import os
 import re
 import subprocess
 import time
 from pathlib import Path
 
 import pytest
-from connect_servers import client_python
+from client_runtimes import client_environ, connect_virtualenv
 from labs import NETWORK, ROOT, committed_rows, run, until
 from spark_programs import home_of
 
@@ -59,8 +58,9 @@ def run_project(lab, python):
 
 def start_connect_writer(lab, path, stop_file):
     home = home_of("4.3")
-    environ = os.environ | {"PYTHONPATH": ":".join(map(str, home.glob("python/lib/*.zip"))), "SPARK_HOME": str(home)}
-    command = lab.bundle_command(client_python(), HERE / "connect_writer.py", path, stop_file, scripts=("connect.sh",))
+    libraries = ":".join(map(str, home.glob("python/lib/*.zip")))
+    environ = client_environ(connect_virtualenv()) | {"PYTHONPATH": libraries, "SPARK_HOME": str(home)}
+    command = lab.bundle_command("python3", HERE / "connect_writer.py", path, stop_file, scripts=("connect.sh",))
     return subprocess.Popen(command, env=environ, stdout=subprocess.PIPE, text=True)
 
 

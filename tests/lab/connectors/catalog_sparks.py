@@ -6,12 +6,12 @@ import os
 import secrets
 import shutil
 import subprocess
-import sys
 
 import pytest
 from connect_servers import CLIENT, Client
 from data_servers import postgresql
 from s3_jobs import client_environment, install, local_submit
+from spark_runtimes import jdk_program
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import steps
 
@@ -47,7 +47,8 @@ class Spark:
         self.root = root
         self.warehouse = variables["spark_warehouse_dir"]
         self.home = install(root, variables | {"spark_version": version, "spark_catalog_password": PASSWORD})
-        self.installation = steps.Installation(getpass.getuser(), str(self.home), str(root / "conf"), shutil.which("java"))
+        java = shutil.which(jdk_program(self.home, "java"))
+        self.installation = steps.Installation(getpass.getuser(), str(self.home), str(root / "conf"), java)
 
     def prepare(self):
         return steps.prepare_catalog_schema(self.installation, self.warehouse)
@@ -61,10 +62,11 @@ class Spark:
         return done
 
     @contextlib.contextmanager
-    def driver(self, python=(sys.executable,), **variables):
-        """Run a driver that evaluates expressions. `python` is the interpreter's command, and `variables` extend its environment."""
+    def driver(self, python=(), **variables):
+        """Run a driver that evaluates expressions. `python` overrides the interpreter's command, and `variables` extend its environment."""
         paths = [self.home / "python", *self.home.glob("python/lib/py4j-*.zip")]
         environ = client_environment(self.home) | {"PYTHONPATH": os.pathsep.join(map(str, paths)), "PYSPARK_SUBMIT_ARGS": SHELL_OPTIONS}
+        python = python or [environ["PYSPARK_PYTHON"]]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
         with subprocess.Popen([*python, "-c", CLIENT], cwd=self.root, env=environ | variables, **pipes) as process:
             yield Client(process)

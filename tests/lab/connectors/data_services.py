@@ -1,7 +1,6 @@
 """The servers, settings and client that both connector scenarios use. The servers listen on this machine's address in the lab."""
 
 import contextlib
-import os
 import secrets
 import shutil
 from dataclasses import dataclass
@@ -9,6 +8,7 @@ from pathlib import Path
 
 import data_servers
 import pyarrow
+from client_runtimes import client_environ
 from data_servers import NO_METADATA
 from labs import GATEWAY, Lab, run, until
 
@@ -71,7 +71,7 @@ def read_event_log(lab: Lab, application: str) -> str:
 
 
 class Laptop:
-    """Runs a user's commands on this machine, in a copy of the directory `project`."""
+    """Runs a user's commands on this machine with the hosts' Python and Java, in a copy of the directory `project`."""
 
     def __init__(self, lab: Lab, directory: Path):
         self.lab = lab
@@ -79,7 +79,7 @@ class Laptop:
 
     def shell(self, *command, bundle="ada", scripts=("env.sh",), **variables) -> str:
         """Run a command with a client bundle and additional environment variables, and return its output."""
-        environ = os.environ | ENVIRONMENT | {"SPARK_LOCAL_IP": GATEWAY} | variables
+        environ = client_environ() | ENVIRONMENT | {"SPARK_LOCAL_IP": GATEWAY} | variables
         return run(*self.lab.bundle_command(*command, bundle=bundle, scripts=scripts), cwd=self.project, env=environ)
 
     def submit(self, *arguments, bundle="ada") -> str:

@@ -13,6 +13,7 @@ from data_servers import block
 from local_path_jobs import submit
 from polling import until
 from s3_jobs import client_environment
+from spark_runtimes import runtime_variables
 from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
@@ -55,13 +56,13 @@ class Host:
 
     def __init__(self, other_users, version, server):
         self.root = other_users.directory
-        self.python = other_users.python
         self.warehouse = self.root / "warehouse"
         # The name starts like the warehouse's, but the directory is not in the warehouse.
         self.elsewhere = self.root / "warehouse-old"
         recipe = yaml.safe_load(block("One catalog", "yaml", {"db.example.com": server}))
         variables = {"spark_warehouse_dir": str(self.warehouse), "spark_connectors": ["delta"], "spark_defaults": PRIVATE_OUTPUT}
         self.spark = Spark(self.root / "spark", version, recipe | variables)
+        self.python = runtime_variables(self.spark.home).get("PYSPARK_PYTHON") or other_users.python
 
         # The installation links to the download cache, which other accounts may be unable to read.
         links = self.spark.home.rename(self.root / "links")

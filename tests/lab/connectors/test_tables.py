@@ -410,7 +410,8 @@ print(*recovered, *[spark.table(table).count() for table in formats])
 
 @pytest.mark.parametrize(("spark", "package"), [("3.5.10", "3.3.3"), ("4.1.4", "4.4.1")], indirect=["spark"])
 def test_the_tutorials_of_both_formats_work_without_a_maven_repository(spark, package, tmp_path):
-    install_package = [sys.executable, "-m", "pip", "install", "--quiet", "--target", tmp_path / "laptop"]
+    job_python = client_environment(spark.home)["PYSPARK_PYTHON"]
+    install_package = [sys.executable, "-m", "pip", "--python", job_python, "install", "--quiet", "--target", tmp_path / "laptop"]
     resolver = f'<ibiblio name="empty" m2compatible="true" root="{tmp_path.as_uri()}/empty"/>'
     (tmp_path / "ivy.xml").write_text(f'<ivysettings><settings defaultResolver="empty"/><resolvers>{resolver}</resolvers></ivysettings>')
     options = ["--conf", f"spark.jars.ivySettings={tmp_path}/ivy.xml", "--conf", f"spark.jars.ivy={tmp_path}/ivy"]

@@ -1,9 +1,9 @@
 """The example's cluster with separate users, a Connect server, and the recipes for S3, Delta Lake and the catalog."""
 
 import re
-import sys
 
 import pytest
+from client_runtimes import create_virtualenv
 from data_servers import block, spark_home
 from labs import Scenario, run
 
@@ -41,10 +41,9 @@ def home(lab):
 @pytest.fixture(scope="package")
 def client_programs(lab, servers, tmp_path_factory):
     """The directory bin of a virtual environment with only the packages that the bundle's README and the manual's dbt recipe name."""
-    directory = tmp_path_factory.mktemp("client")
+    directory = create_virtualenv(tmp_path_factory.mktemp("client"))
     bundle = lab.bundles / "ada"
     install_client = re.search(r"`(pip install pyspark-client.*?)`", (bundle / "README.md").read_text())[1].replace("PATH", str(bundle))
     install_dbt = block("Run dbt", "sh", page="spark-connect.md")
-    run(sys.executable, "-m", "venv", directory)
     run("bash", "-ec", f". {directory}/bin/activate; export PIP_QUIET=1; {install_client}; {install_dbt}")
     return directory / "bin"

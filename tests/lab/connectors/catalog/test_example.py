@@ -4,7 +4,7 @@ import json
 import os
 
 import pyarrow
-from connect_servers import client_python
+from client_runtimes import connect_virtualenv
 from data_servers import block
 from labs import GATEWAY, run
 from pyarrow.dataset import dataset
@@ -24,7 +24,8 @@ def job(laptop, code, *options, bundle="ada"):
 
 def through_connect(laptop, home, code):
     libraries = ":".join(map(str, home.glob("python/lib/*.zip")))
-    return laptop.shell(client_python(), "-c", START + code, scripts=("connect.sh",), PYTHONPATH=libraries, SPARK_HOME=str(home)).strip()
+    python = connect_virtualenv() / "bin/python"
+    return laptop.shell(python, "-c", START + code, scripts=("connect.sh",), PYTHONPATH=libraries, SPARK_HOME=str(home)).strip()
 
 
 def append(first, last):

@@ -1,11 +1,10 @@
 """dbt, notebooks and Spark's launchers through Spark Connect, with the commands of docs/spark-connect.md and a new catalog."""
 
-import os
 import re
 import subprocess
 
 import pytest
-from connect_servers import client_python
+from client_runtimes import client_environ, connect_virtualenv
 from data_servers import block
 from labs import GATEWAY, until
 from pyarrow.parquet import read_table
@@ -64,7 +63,7 @@ def launcher(lab, laptop, home):
 
     def launch(name, *arguments):
         command = lab.bundle_command(home / "bin" / name, *arguments, scripts=("connect.sh",))
-        environ = os.environ | {"PATH": f"{client_python().parent}:{os.environ['PATH']}", "SPARK_HOME": str(home)}
+        environ = client_environ(connect_virtualenv()) | {"SPARK_HOME": str(home)}
         return subprocess.run(command, cwd=laptop.project, env=environ, input="", capture_output=True, text=True, timeout=600)
 
     return launch

@@ -8,6 +8,7 @@ import subprocess
 
 import data_servers
 import pytest
+from client_runtimes import HOSTS_JAVA
 from data_servers import block, spark_home
 from labs import GATEWAY, run, until
 
@@ -38,7 +39,7 @@ def wait_for_workers(lab):
 @pytest.fixture(scope="module")
 def jar(lab, tmp_path_factory):
     classes = tmp_path_factory.mktemp("classes")
-    run("javac", "-proc:none", "-cp", f"{spark_home(VERSION)}/jars/*", "-d", ".", HERE / "Query.java", cwd=classes)
+    run("javac", "--release", HOSTS_JAVA, "-proc:none", "-cp", f"{spark_home(VERSION)}/jars/*", "-d", ".", HERE / "Query.java", cwd=classes)
     run("jar", "cf", lab.shared / "data/query.jar", "Query.class", cwd=classes)
     return "/srv/shared/data/query.jar"
 
