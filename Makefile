@@ -137,6 +137,15 @@ unit: tools-check
 	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m "not extra" \
 	  tests/unit tests/simulation --ignore $(workload_tests)
 
+# The hosts run the daemons on an older Python than that of .venv. A few tests import plugins, which need some version of ansible-core.
+.PHONY: unit-oldest
+unit-oldest: tools-check
+	@python=$$(scripts/spark-homes --python) && uv venv --quiet --clear --seed --python "$$python" .cache/oldest-python
+	@.cache/oldest-python/bin/pip install --quiet --no-compile ansible-core hypothesis mypy pytest pytest-timeout pytest-xdist \
+	  --editable 'daemons/sparkd[requirements]'
+	@$(stage) "Unit tests on the oldest Python" .cache/oldest-python/bin/pytest -q $(call processes,python) --dist worksteal -m "not extra" \
+	  tests/unit/sparkd tests/unit/latchkeeper tests/unit/probes
+
 # Simulations and random tests
 
 .PHONY: workloads
@@ -223,7 +232,7 @@ integration-extra: downloads $(integration_tools)
 # These unit tests generate fewer cases in `make test`, as the simulations do.
 random_tests = $(sort $(shell grep -rlE '^from (hypothesis|random_budget)' tests/unit --include='test_*.py'))
 .PHONY: gate-tests
-gate-tests: downloads $(integration_tools) workloads
+gate-tests: downloads $(integration_tools) workloads unit-oldest
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
 	@$(stage) "Random tests with the full budget" env FULL_RANDOM_TESTS=1 \
 	  pytest -q $(call processes,cpu-bound) --dist worksteal $(slowest) $(random_tests) tests/simulation --ignore $(workload_tests)
