@@ -58,7 +58,7 @@ spark_catalog_url: ""
 spark_catalog_password: "" # Password of the user in spark_catalog_url. Every job can read it.
 spark_history_url: "" # URL of the history server for links in the masters' web UI.
 spark_default_cores: 0 # Core limit of an application that does not set spark.cores.max.
-spark_queues: "{{ {'default': {'guarantee': 100} } if spark_daemons == 'sparkd' else {} }}" # Queues by name (sparkd only).
+spark_queues: "{{ {'default': {'guarantee': 100}} if spark_daemons == 'sparkd' else {} }}" # Queues by name (sparkd only).
 spark_max_queued_drivers_per_user: 0 # Number of queued drivers at which a user's further submissions are rejected.
 spark_users_take_turns: false # Let the users of a queue take turns in starting drivers. Passed to sparkd as spark.sparkd.usersTakeTurns.
 spark_reservation_delay_s: 20 # Seconds for which a request waits before it reserves a worker and may preempt executors there.

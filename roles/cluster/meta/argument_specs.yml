@@ -268,7 +268,7 @@ argument_specs:
           guarantee defaults to the rest of the cluster. With an empty mapping, small jobs can overtake a large executor forever. A change
           restarts only the masters.
         type: dict
-        default: !unsafe "{{ {'default': {'guarantee': 100} } if spark_daemons == 'sparkd' else {} }}"
+        default: !unsafe "{{ {'default': {'guarantee': 100}} if spark_daemons == 'sparkd' else {} }}"
       spark_max_queued_drivers_per_user:
         description: >-
           Number of queued drivers at which a user's further submissions are rejected. 0 means no limit. Passed to sparkd as

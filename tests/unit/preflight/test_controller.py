@@ -16,7 +16,7 @@ def check(**variables: Any) -> list[Problem]:
     return list(controller.find_controller_problems(Inventory({"spark_masters": ["a"]}, {"a": variables}, {}, {}, {})))
 
 
-@pytest.mark.parametrize(("version", "rejected"), [("43.0.0", True), ("45.0.0", False), ("99.0.0", False)])
+@pytest.mark.parametrize(("version", "rejected"), [("43.0.0", True), ("49.0.0", False), ("99.0.0", False)])
 def test_an_old_library_is_rejected_only_if_it_is_needed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, version: str, rejected: bool
 ) -> None:
