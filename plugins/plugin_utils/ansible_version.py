@@ -20,7 +20,7 @@ def unsupported_version_error(ansible: str, python: str, requirements: str) -> s
     return (
         f"spark-ha needs ansible-core {ANSIBLE[0]}.{ANSIBLE[1]} and Python {oldest_python} or newer, "
         f"but this is ansible-core {ansible} on Python {python}. "
-        f"Install them in a new directory: python{oldest_python} -m venv DIRECTORY && . DIRECTORY/bin/activate && {install}"
+        f"In a checkout, run scripts/bootstrap. Otherwise run: python{oldest_python} -m venv DIRECTORY && . DIRECTORY/bin/activate && {install}"
     )
 
 

@@ -44,7 +44,7 @@ Copy this directory, spark-ha and your inventory to the controller. Replace BUND
    (cd BUNDLE && sha256sum --check --quiet {MANIFEST})
 2. Install Ansible, in the checkout of spark-ha:
    PIP_NO_INDEX=1 PIP_FIND_LINKS=BUNDLE/controller scripts/bootstrap
-   If you use the collection without a checkout, run this in a virtual environment:
+   If you use the collection without a checkout, run this in a virtual environment of Python 3.15:
    pip install --no-index --find-links BUNDLE/controller --requirement BUNDLE/controller/requirements.txt
 3. Set this variable in the inventory, and run site.yml:
    cluster_bundle: BUNDLE
