@@ -19,8 +19,8 @@ def unsupported_version_error(ansible: str, python: str, requirements: str) -> s
     install = shlex.join(["pip", "install", f"ansible-core{SUPPORTED}", "-r", requirements])
     return (
         f"spark-ha needs ansible-core {ANSIBLE[0]}.{ANSIBLE[1]} and Python {oldest_python} or newer, "
-        f"but this is ansible-core {ansible} on Python {python}. "
-        f"In a checkout, run scripts/bootstrap. Otherwise run: python{oldest_python} -m venv DIRECTORY && . DIRECTORY/bin/activate && {install}"
+        f"but this is ansible-core {ansible} on Python {python}. In a checkout, run scripts/bootstrap. "
+        f"Otherwise run: python{oldest_python} -m venv DIRECTORY && . DIRECTORY/bin/activate && {install}"
     )
 
 
