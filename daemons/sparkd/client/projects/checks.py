@@ -23,7 +23,7 @@ from .versions import Offer, allows_python, describe_python_conflict, range_allo
 _PYTHON_MINORS = range(40)
 #: These versions satisfy Spark 4.0 to 4.3. A lock for Spark 3 often has older versions, which hide those of the cluster.
 _SPARK_4_PACKAGES = {"pandas": "pandas>=2.2,<3", "pyarrow": "pyarrow>=18"}
-#: pandas 2 has no wheels from this Python version on.
+#: pandas 2 has no wheels for this Python version or newer ones.
 _FIRST_PYTHON_WITHOUT_PANDAS_2 = Version("3.15")
 
 
