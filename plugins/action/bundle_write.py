@@ -12,7 +12,11 @@ from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven, python_lock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter, parse_platforms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import (
+    CONTROLLER_PYTHONS,
+    BundleWriter,
+    parse_platforms,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, TreeError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
@@ -147,7 +151,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
         options = variables_with_role_defaults(task_vars)
         directory, cache = (Path(options[name]).expanduser().resolve() for name in ("bundle_dir", "cluster_cache_dir"))
-        hosts, controllers = (parse_platforms(name, options[name]) for name in ("bundle_host_platforms", "bundle_controller_platforms"))
+        hosts = parse_platforms("bundle_host_platforms", options["bundle_host_platforms"])
+        controllers = parse_platforms("bundle_controller_platforms", options["bundle_controller_platforms"], CONTROLLER_PYTHONS)
         if self._task.check_mode:
             return {"changed": True, "path": str(directory), "msg": f"would write a bundle to {directory}"}
         writer = BundleWriter(Path(require_writable_directory(str(directory), "bundle_dir")))

@@ -186,10 +186,14 @@ def test_the_controllers_requirements_are_those_of_pyproject() -> None:
 
 
 def test_the_controllers_platforms_exclude_the_older_pythons_of_hosts() -> None:
-    assert bundle_writer.parse_platforms("bundle_controller_platforms", []) == [Target("3.15", "x86_64"), Target("3.15", "aarch64")]
+    pythons = bundle_writer.CONTROLLER_PYTHONS
+    assert bundle_writer.parse_platforms("bundle_controller_platforms", [], pythons) == [
+        Target("3.15", "x86_64"),
+        Target("3.15", "aarch64"),
+    ]
     assert Target("3.11", "x86_64") in bundle_writer.parse_platforms("bundle_host_platforms", [])
     with pytest.raises(ArtifactError, match=r"contains 3\.14-x86_64.*Choose from: 3\.15-x86_64, 3\.15-aarch64\."):
-        bundle_writer.parse_platforms("bundle_controller_platforms", ["3.14-x86_64"])
+        bundle_writer.parse_platforms("bundle_controller_platforms", ["3.14-x86_64"], pythons)
 
 
 @pytest.mark.gate

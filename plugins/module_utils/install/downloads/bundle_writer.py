@@ -53,9 +53,8 @@ The bundle contains no operating system packages.
 """
 
 
-def parse_platforms(variable: str, given: Sequence[object]) -> list[Target]:
-    """Return the platforms that a variable lists, or all its supported platforms if it is empty. Raises ArtifactError."""
-    pythons = CONTROLLER_PYTHONS if variable == "bundle_controller_platforms" else PYTHONS
+def parse_platforms(variable: str, given: Sequence[object], pythons: Sequence[str] = PYTHONS) -> list[Target]:
+    """Return the platforms that a variable lists, or all platforms of `pythons` if it is empty. Raises ArtifactError."""
     known = {str(target): target for target in (Target(python, machine) for python in pythons for machine in MACHINES)}
     if unknown := [str(name) for name in given if str(name) not in known]:
         raise ArtifactError(f"{variable} contains {unknown[0]}, which is not a supported platform. Choose from: {', '.join(known)}.")
