@@ -68,7 +68,7 @@ INTERPRETER = '#!/bin/sh\nHERE={name} exec {python} "$@"\n'
 
 def healthy(**more: Any) -> dict[str, Any]:
     """Return a healthy status report: a is the leader, b is a standby and a worker, and c is a worker."""
-    worker = {"role": "worker", "cores": 4, "memory_mb": 3072}
+    worker = {"role": "worker", "cores": 4, "memory_mb": 6144}
     hosts = [
         {"name": "a", "reachable": True, "roles": [{"role": "zookeeper"}, {"role": "master"}]},
         {"name": "b", "reachable": True, "roles": [{"role": "zookeeper"}, {"role": "master"}, worker]},
@@ -88,7 +88,7 @@ def healthy(**more: Any) -> dict[str, Any]:
         "ensemble": {"checked": True, "quorum": True, "leader": "c", "states": {"a": "follower", "b": "follower", "c": "leader"}},
         "cores": 8,
         "cores_used": 0,
-        "memory_mb": 6144,
+        "memory_mb": 12288,
         "memory_used_mb": 0,
         "drivers": [],
         "apps": [],
@@ -135,6 +135,7 @@ class Harness:
             "ansible_pipelining": True,
             "ansible_remote_tmp": str(folder / "tmp"),
             "cluster_name": "made-up",
+            "cluster_secure": False,  # The stub hosts have no certificates. The test of a secure cluster writes its own.
             "lab_name": "made-up",
             "spark_user": "root",
             "drill_dir": str(folder / "drill"),
