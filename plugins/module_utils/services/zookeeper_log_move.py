@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import errno
 import filecmp
+import json
 import os
 import pwd
 import re
@@ -33,7 +34,8 @@ def parse_zoo_cfg_path(config: str, key: str) -> Path | None:
     match = re.search(rf"^[ \t]*{key}[ \t]*=[ \t]*(.*\S)", config, re.MULTILINE)
     if not match:
         return None
-    return Path(re.sub(r"(?:\\u[0-9a-f]{4})+", lambda found: bytes.fromhex(found[0].replace("\\u", "")).decode("utf-16-be"), match[1]))
+    # JSON has the same Unicode escapes as Java's properties files, including surrogate pairs.
+    return Path(re.sub(r"(?:\\u[0-9a-f]{4})+", lambda escapes: json.loads(f'"{escapes[0]}"'), match[1]))
 
 
 def configured_log_dir(config: str) -> Path | None:
