@@ -126,7 +126,7 @@ def test_a_connect_session_has_the_same_defaults(cluster, tmp_path):
     (port,) = free_ports(1)
     variables = {"inventory_hostname": "a", "cluster_address": "127.0.0.1", "cluster_secure": True, "spark_connect_local_port": port}
     variables |= {"spark_connect_memory": "600m", "spark_connect_cores": 1, "spark_connect_queue": "", "spark_connect_idle_timeout_s": 5}
-    variables |= {"spark_connect_properties": {"spark.master": cluster.master_url}}
+    variables |= {"spark_daemons": "sparkd", "spark_connect_properties": {"spark.master": cluster.master_url}}
     defaults, _ = read_spark_properties(str(next(cluster.directory.glob(f"*/conf/{PORTABLE_FILE}"))), {})
     (tmp_path / "connect.sh").write_text(f"export SPARK_REMOTE=sc://127.0.0.1:{port}\n")
     with Processes(home_of("4.3"), tmp_path) as processes:
