@@ -5,7 +5,7 @@ import sys
 
 import live_files
 import pytest
-from connect_servers import Processes
+from connect_servers import Processes, host_variables
 from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
@@ -15,7 +15,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from sparkd.client import Client, request, wait_until_ended
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.config.sources import read_spark_properties
-from sparkd.up import LocalCluster, free_ports
+from sparkd.up import LocalCluster
 
 #: The date is 2025-12-31 in UTC.
 PROGRAM = """\
@@ -123,10 +123,9 @@ def test_spark_submit_in_cluster_mode_inherits_the_defaults(cluster, program, tm
 
 @pytest.mark.gate
 def test_a_connect_session_has_the_same_defaults(cluster, tmp_path):
-    (port,) = free_ports(1)
-    variables = {"inventory_hostname": "a", "cluster_address": "127.0.0.1", "cluster_secure": True, "spark_connect_local_port": port}
-    variables |= {"spark_connect_memory": "600m", "spark_connect_cores": 1, "spark_connect_queue": "", "spark_connect_idle_timeout_s": 5}
-    variables |= {"spark_daemons": "sparkd", "spark_connect_properties": {"spark.master": cluster.master_url}}
+    variables = host_variables("a", secure=True) | {"spark_daemons": "sparkd", "spark_connect_queue": ""}
+    variables["spark_connect_properties"] |= {"spark.master": cluster.master_url}
+    port = variables["spark_connect_local_port"]
     defaults, _ = read_spark_properties(str(next(cluster.directory.glob(f"*/conf/{PORTABLE_FILE}"))), {})
     (tmp_path / "connect.sh").write_text(f"export SPARK_REMOTE=sc://127.0.0.1:{port}\n")
     with Processes(home_of("4.3"), tmp_path) as processes:
