@@ -135,7 +135,7 @@ class Harness:
             "ansible_pipelining": True,
             "ansible_remote_tmp": str(folder / "tmp"),
             "cluster_name": "made-up",
-            "cluster_secure": False,  # The stub hosts have no certificates. The test of a secure cluster writes its own.
+            "cluster_secure": False,  # The stub hosts have no certificates. The test of a secure cluster creates stub certificates.
             "lab_name": "made-up",
             "spark_user": "root",
             "drill_dir": str(folder / "drill"),
