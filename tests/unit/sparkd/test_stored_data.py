@@ -5,6 +5,7 @@ import os
 import re
 import socket
 from collections.abc import Iterable
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -17,7 +18,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import 
 from sparkd.coordination import backup, backup_io
 from sparkd.coordination.filesystem.engine import FilesystemEngine
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine
+from sparkd.core.entities import Driver
 from sparkd.core.recovery import recover_cluster_state
+from sparkd.core.schedule_records import Schedule
 from sparkd.core.values import Now, Policy, ProcessRef, StoredRecord
 from sparkd.http import saved_logs
 from sparkd.settings import RecoverySettings
@@ -69,15 +72,16 @@ def check_cluster(records: Iterable[StoredRecord], fixture: Path) -> None:
     state = recover_cluster_state(Policy(), records, Now(wall_ms=1_800_000_000_000, boot_s=1000.0))
     assert not state.unreadable
     drivers = sorted([*state.completed_drivers.values(), *state.drivers.values()], key=lambda driver: driver.number)
-    assert [(driver.description.name, driver.state.value, driver.exit_code, driver.request_id) for driver in drivers] == [
+    submitted, scheduled = drivers[:5], drivers[5:]
+    assert [(driver.description.name, driver.state.value, driver.exit_code, driver.request_id) for driver in submitted] == [
         ("finished", "FINISHED", 0, "request-finished"),
         ("failed", "FAILED", 3, "request-failed"),
         ("running", "RUNNING", None, "request-running"),
         ("unreported", "RUNNING", None, "request-unreported"),
         ("queued", "SUBMITTED", None, "request-queued"),
     ]
-    assert len(state.driver_queue) == 1
-    assert state.numbers.drivers == 5
+    assert len(state.driver_queue) == sum(driver.state.value == "SUBMITTED" for driver in drivers)
+    assert state.numbers.drivers == len(drivers)
 
     (worker,) = state.workers.values()
     assert (worker.info.host, worker.info.cores, worker.info.memory_mb) == ("127.0.0.1", 2, 2048)
@@ -88,9 +92,36 @@ def check_cluster(records: Iterable[StoredRecord], fixture: Path) -> None:
     assert running.description.environment == {"GREETING": "grüezi"}
     assert (running.description.cores, running.description.memory_mb, running.description.supervise) == (1, 64, True)
 
-    schedules = [(each.name, each.cron, each.time_zone, each.submission["argv"]) for each in state.schedules.values()]
-    yearly = ("yearly", "0 2 1 7 *", "Europe/Berlin", ["/bin/sh", "-c", "true"])
-    assert schedules == ([yearly] if release_of(fixture) >= (0, 7) else [])
+    schedules = {each.name: each for each in state.schedules.values()}
+    if release_of(fixture) >= (0, 7):
+        yearly = schedules.pop("yearly")
+        assert (yearly.cron, yearly.time_zone, yearly.submission["argv"]) == ("0 2 1 7 *", "Europe/Berlin", ["/bin/sh", "-c", "true"])
+    if release_of(fixture) >= (0, 8):
+        check_backfill_and_notification(schedules.pop("repaired"), scheduled)
+    else:
+        assert not scheduled
+    assert not schedules
+
+
+def check_backfill_and_notification(schedule: Schedule, drivers: list[Driver]) -> None:
+    """Check a schedule with a killed run, that run's unsent notification, and a backfill whose first run has a queued driver."""
+
+    def occurrence_s(year: int) -> int:
+        return int(datetime(year, 7, 1, 2, tzinfo=UTC).timestamp())
+
+    killed, queued = drivers
+    assert (killed.state.value, killed.description.argv[-1]) == ("KILLED", "echo 20200630")
+    assert (queued.state.value, queued.description.argv[2:]) == ("SUBMITTED", ("echo 20210630", "--stages", "report"))
+    assert schedule.submission["argv"][-1] == "echo {scheduled_date-1:%Y%m%d}"
+    assert [(result.scheduled_s, result.state, result.driver_id) for result in schedule.results] == [
+        (occurrence_s(2020), "KILLED", killed.id),
+        (occurrence_s(2021), "", queued.id),
+    ]
+    assert (schedule.notify, schedule.outbox) == ("team", schedule.results[:1])
+
+    (backfill,) = schedule.backfills
+    assert backfill.times_s == (occurrence_s(2022), occurrence_s(2023))
+    assert (backfill.started, backfill.arguments) == (1, ("--stages", "report"))
 
 
 @each_fixture("filesystem")
