@@ -99,5 +99,5 @@ def test_spark_3_runs_a_pandas_udf_with_the_defaults_that_apply(cluster: LocalCl
     result = json.loads(done.stdout)
     assert result["rows"] == [["3.12 3.5", None]]
     assert result["properties"]["spark.dynamicAllocation.enabled"] == "true"
-    assert "spark.sql.extensions" not in result["properties"]
+    assert result["properties"]["spark.sql.extensions"] == "sparkd.writes.Checks"  # The extension of Delta Lake must be omitted.
     assert any((tmp_path / "events").iterdir())
