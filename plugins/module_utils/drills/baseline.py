@@ -23,8 +23,8 @@ class Baseline:
 
 
 #: `make lab-test SCENARIO=bench-stock` measures these two values.
-_KILLED = Baseline(38.3, "1 run, Spark 4.3.0, session 40 s")
-_STOPPED = Baseline(39.8, "1 run, Spark 4.3.0: a stopped master leaves its session open")
+_KILLED = Baseline(29.0, "1 run, Spark 4.3.0, session 40 s")
+_STOPPED = Baseline(39.4, "1 run, Spark 4.3.0: a stopped master leaves its session open")
 
 #: The other values were measured over loopback, with two masters and three ZooKeeper servers on a busy 2-core machine.
 _SESSION = Baseline(None, "the 40 s ZooKeeper session must expire first")
