@@ -4,6 +4,7 @@
 APPLICATION_DEFAULTS = {
     "spark.network.timeout": "120s",
     "spark.dynamicAllocation.enabled": "false",
+    "spark.dynamicAllocation.minExecutors": "0",
     "spark.decommission.enabled": "false",
     "spark.storage.decommission.enabled": "false",
 }

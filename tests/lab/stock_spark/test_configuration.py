@@ -15,8 +15,6 @@ UNRELATED_PROPERTIES = (
     "spark.redaction.regex",
     "spark.sql.execution.pythonUDF.arrow.enabled",
     "spark.sql.execution.pythonUDTF.arrow.enabled",
-    # Spark ignores this property while dynamic allocation is off.
-    "spark.dynamicAllocation.minExecutors",
     # Spark ignores these three properties while decommissioning is off.
     "spark.storage.decommission.rddBlocks.enabled",
     "spark.storage.decommission.shuffleBlocks.enabled",
