@@ -72,16 +72,18 @@ def check_cluster(records: Iterable[StoredRecord], fixture: Path) -> None:
     state = recover_cluster_state(Policy(), records, Now(wall_ms=1_800_000_000_000, boot_s=1000.0))
     assert not state.unreadable
     drivers = sorted([*state.completed_drivers.values(), *state.drivers.values()], key=lambda driver: driver.number)
-    submitted, scheduled = drivers[:5], drivers[5:]
-    assert [(driver.description.name, driver.state.value, driver.exit_code, driver.request_id) for driver in submitted] == [
+    direct_drivers = [driver for driver in drivers if not driver.description.is_started_by_schedule]
+    schedule_drivers = [driver for driver in drivers if driver.description.is_started_by_schedule]
+    assert [(driver.description.name, driver.state.value, driver.exit_code, driver.request_id) for driver in direct_drivers] == [
         ("finished", "FINISHED", 0, "request-finished"),
         ("failed", "FAILED", 3, "request-failed"),
         ("running", "RUNNING", None, "request-running"),
         ("unreported", "RUNNING", None, "request-unreported"),
         ("queued", "SUBMITTED", None, "request-queued"),
     ]
-    assert len(state.driver_queue) == sum(driver.state.value == "SUBMITTED" for driver in drivers)
-    assert state.numbers.drivers == len(drivers)
+    has_backfill = release_of(fixture) >= (0, 8)
+    assert len(state.driver_queue) == (2 if has_backfill else 1)
+    assert state.numbers.drivers == (7 if has_backfill else 5)
 
     (worker,) = state.workers.values()
     assert (worker.info.host, worker.info.cores, worker.info.memory_mb) == ("127.0.0.1", 2, 2048)
@@ -96,10 +98,10 @@ def check_cluster(records: Iterable[StoredRecord], fixture: Path) -> None:
     if release_of(fixture) >= (0, 7):
         yearly = schedules.pop("yearly")
         assert (yearly.cron, yearly.time_zone, yearly.submission["argv"]) == ("0 2 1 7 *", "Europe/Berlin", ["/bin/sh", "-c", "true"])
-    if release_of(fixture) >= (0, 8):
-        check_backfill_and_notification(schedules.pop("repaired"), scheduled)
+    if has_backfill:
+        check_backfill_and_notification(schedules.pop("repaired"), schedule_drivers)
     else:
-        assert not scheduled
+        assert not schedule_drivers
     assert not schedules
 
 
