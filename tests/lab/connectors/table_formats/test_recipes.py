@@ -88,6 +88,17 @@ def test_an_export_with_private_keys_survives_a_leader_kill_and_a_power_cut(lab,
     until(lambda: "SUCCEEDED" in get_from_leader(lab, laptop, jobs), "the history server to list the jobs")
 
 
+def test_both_table_formats_work_beside_a_submitted_extension(laptop):
+    options = ["--conf", "spark.sql.extensions=com.example.Own", "--conf", "spark.databricks.delta.snapshotPartitions=1"]
+    found = json.loads(laptop.submit(*SMALL, "--follow", *options, "--py", "tables.py"))
+    assert found["iceberg"] == found["delta"] == sorted([1, *range(0, 1000, 2)])
+    assert found["extensions"] == [
+        "com.example.Own",
+        "io.delta.sql.DeltaSparkSessionExtension",
+        "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
+    ]
+
+
 def test_tables_on_the_hosts_own_disks_fail_unless_they_are_exported(lab, laptop):
     """The driver's worker has no core left for the executor, which therefore runs on the other host."""
     for host in WORKERS:
