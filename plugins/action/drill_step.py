@@ -57,8 +57,7 @@ class ActionModule(DocumentedAction):
             "who": who,
             "result": _select_result_fields(result),
         }
-        # The drill cannot continue if the target host, or the host that polls the cluster, is unreachable.
-        if should_abort_drill(step, why) or result.get("unreachable"):
+        if should_abort_drill(step, result, why):
             place = f" on {step['host']}" if step.get("host") else ""
             return {**done, "failed": True, "msg": f"{line['what'] or step['do']}{place}: {why}"}
         return done

@@ -194,12 +194,15 @@ def _describe_wait_condition(step: Mapping[str, Any]) -> str:
     return f"{step.get('until', 'leads')}{f' ({arguments})' if arguments else ''}"
 
 
-def should_abort_drill(step: Mapping[str, Any], why: str) -> bool:
+def should_abort_drill(step: Mapping[str, Any], result: Mapping[str, Any], why: str) -> bool:
     """Return whether a step's failure (`why`) aborts the drill. If not, the drill continues and is evaluated as usual."""
     if not why:
         return False
+    if result.get("unreachable"):
+        return True
     if step["do"] == "wait":
-        return bool(step["must"])
+        # The checks evaluate a timeout. If the wait itself failed, the fault would end early, and the drill could pass without testing it.
+        return bool(step["must"] or result.get("failed"))
     return not (step["do"] == "run" and step["may_fail"])
 
 

@@ -98,6 +98,8 @@ def test_pause_and_site_steps_have_no_module_call() -> None:
         (FAULT, {"failed": True, "msg": "could not\nbe armed"}, "could not be armed", True),
         (FAULT, {"unreachable": True, "msg": "timed out"}, "@leader cannot be reached: timed out", True),
         (Wait("leads", 5), {"reached": True}, "", False),
+        (Wait("leads", 5), {"failed": True, "msg": "no interpreter"}, "no interpreter", True),
+        (Wait("leads", 5), {"unreachable": True, "msg": "timed out"}, "the host cannot be reached: timed out", True),
         (
             Wait("leads", 5),
             {"reached": False, "missing": "there is no leader"},
@@ -131,7 +133,7 @@ def test_pause_and_site_steps_have_no_module_call() -> None:
 )
 def test_which_failures_abort_a_drill(step: Any, result: dict[str, Any], why: str, ends: bool) -> None:
     assert step_failure_reason(step_to_dict(step), result) == why
-    assert should_abort_drill(step_to_dict(step), why) is ends
+    assert should_abort_drill(step_to_dict(step), result, why) is ends
 
 
 def test_step_records_use_the_observer_hosts_clock() -> None:
