@@ -13,6 +13,8 @@
     access_dir: "{{ cluster_access_dir }}"
     units: ["{{ cluster_unit_master }}", "{{ cluster_unit_zookeeper }}"]
   delegate_to: "{{ item }}"
+  vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
   loop: "{{ (__certificates_masters + cluster_ensemble) | unique | reject('in', groups['preflight_without_python'] | default([])) }}"
   register: __certificates_read
   ignore_unreachable: true

@@ -24,6 +24,8 @@
             leader: "{{ _drill_leads_now.leader }}"
             standbys: "{{ _drill_leads_now.standbys }}"
           delegate_to: "{{ _drill_step_place }}"
+          vars:
+            ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
           become: "{{ _drill_step_become }}"
           loop: "{{ __drill_plan.plan.arrange }}"
           loop_control: {loop_var: drill_step_now, label: "{{ drill_step_now.do }}", break_when: __drill_steps is failed}

@@ -9,6 +9,8 @@
     src: "{{ cluster_access_dir }}/{{ item }}"
   loop: [zookeeper-ca.pem, zookeeper.pem]
   delegate_to: "{{ (__drill_plan | default({})).plan.victim | default(_drill_masters | first, true) }}"
+  vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
   become: true
   no_log: true
   register: __drill_zookeeper_access

@@ -50,6 +50,8 @@
             leader: "{{ _drill_leads_now.leader }}"
             standbys: "{{ _drill_leads_now.standbys }}"
           delegate_to: "{{ _drill_step_place }}"
+          vars:
+            ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
           become: "{{ _drill_step_become }}"
           loop: "{{ __drill_aimed.steps }}"
           loop_control: {loop_var: drill_step_now, label: "{{ drill_step_now.do }}", break_when: __drill_steps is failed}
@@ -74,6 +76,7 @@
       failed_when: false
       changed_when: false
       vars:
+        ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
         _drill_soak_units: [spark-ha-drill-observer.service, spark-ha-drill-states.service, spark-ha-drill-submitter.service]
 
     - name: Wait for the recovery

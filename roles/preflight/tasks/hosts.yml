@@ -18,6 +18,7 @@
   delegate_to: "{{ item }}"
   loop: "{{ _preflight_excluded_masters + _preflight_existing_workers[:2] }}"
   vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
     _preflight_excluded_masters: "{{ groups['spark_masters'] | reject('in', ansible_play_hosts_all) if ansible_limit is defined else [] }}"
     # add_workers.yml probes the masters itself. Two workers are a sample, so that its time does not grow with the cluster.
     _preflight_existing_workers: >-

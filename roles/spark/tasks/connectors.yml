@@ -5,6 +5,8 @@
   untrusted_file:
     src: "{{ spark_conf_dir }}/connectors.lock"
   delegate_to: "{{ item }}"
+  vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
   loop: "{{ groups['spark_masters'] if inventory_hostname == ansible_play_hosts[0] else [] }}"
   register: __spark_locks
   failed_when: false

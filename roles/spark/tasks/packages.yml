@@ -21,6 +21,8 @@
     root: "{{ cluster_packages_dir }}"
     locks: true
   delegate_to: "{{ item }}"
+  vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
   loop: "{{ groups['spark_masters'] | reject('in', ansible_play_hosts) if inventory_hostname == ansible_play_hosts[0] else [] }}"
   register: __spark_other_masters
   ignore_unreachable: true

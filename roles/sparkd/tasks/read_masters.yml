@@ -10,6 +10,8 @@
     revocations: "{{ cluster_revocations_file }}"
     skip_untrusted: true
   delegate_to: "{{ item }}"
+  vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
   # Masters that are not part of this run come first. This run cannot change their password hashes, so these hashes take precedence.
   # Former masters come last. Only they have the secrets if this run replaces all masters.
   loop: >-

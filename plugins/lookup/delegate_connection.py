@@ -1,0 +1,44 @@
+"""The lookup that selects the connection plugin of the host to which a loop item is delegated."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible._internal._task import TaskContext  # The variables of a connection contain neither the loop's item nor the host's name.
+from ansible.plugins.lookup import LookupBase
+
+DOCUMENTATION = r"""
+name: delegate_connection
+short_description: Return the connection plugin of the host to which the task is delegated
+description:
+  - Returns the delegated host's C(ansible_connection), or else the connection of the play or the command line.
+  - In a loop, ansible-core uses the previous item's connection plugin for each host that has no C(ansible_connection). After an item for
+    a local host, the remaining items would therefore run on the controller. To prevent this, set the task variable
+    C(ansible_connection) to this lookup.
+author: spark-ha contributors (!UNKNOWN)
+"""
+
+EXAMPLES = r"""
+- name: Read the uptime of each master
+  ansible.builtin.command: uptime
+  delegate_to: "{{ item }}"
+  loop: "{{ groups['spark_masters'] }}"
+  vars:
+    ansible_connection: "{{ lookup('spark_ha.standalone.delegate_connection') }}"
+"""
+
+RETURN = r"""
+_raw:
+  description: The name of the connection plugin.
+  type: str
+"""
+
+
+class LookupModule(LookupBase):  # type: ignore[misc]
+    """See DOCUMENTATION."""
+
+    def run(self, _terms: list[str], variables: Any = None, **_options: Any) -> list[str]:
+        """Return a list with the name of one connection plugin."""
+        task = TaskContext.current().task
+        host_variables = variables["hostvars"][task.delegate_to]
+        return [host_variables.get("ansible_connection") or task.get_play().connection]
