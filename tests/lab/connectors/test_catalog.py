@@ -5,7 +5,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from connect_servers import Processes, render
+from connect_servers import Processes, host_variables, render
 from polling import until
 from s3_jobs import install
 
@@ -100,21 +100,12 @@ print(spark.table("plain").count(), spark.table("shop.orders").count())
 
 
 def test_delta_table_works_through_connect_with_spark_4_1(server, tmp_path):
-    (port,) = free_ports(1)
     home = install(tmp_path, {"spark_version": "4.1.4", "spark_connectors": ["delta-connect"]})
     defaults = files.parse_properties((tmp_path / "conf/spark-defaults.conf").read_text())
     defaults |= {"spark.master": "local[1]", "spark.eventLog.enabled": "false", "spark.sql.shuffle.partitions": "1"}
-    host = {
-        "inventory_hostname": "a",
-        "cluster_address": "127.0.0.1",
-        "cluster_secure": False,
-        "spark_connect_port": port,
-        "spark_connect_memory": "1g",
-        "spark_connect_cores": 1,
-        "spark_connect_queue": "",
-        "spark_connect_idle_timeout_s": 60,
-        "spark_connect_properties": {"spark.connect.grpc.binding.address": "127.0.0.1", "spark.databricks.delta.snapshotPartitions": 1},
-    }
+    host = host_variables("a", secure=False) | {"spark_connect_memory": "1g"}
+    host["spark_connect_properties"]["spark.databricks.delta.snapshotPartitions"] = 1
+    port = host["spark_connect_port"]
     subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--no-deps", "--target", tmp_path, "delta-spark==4.4.1"], check=True)
     subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", tmp_path, "importlib-metadata"], check=True)
     (tmp_path / "connect.sh").write_text(
