@@ -11,7 +11,7 @@ DOCUMENTATION = r"""
 name: delegate_connection
 short_description: Return the connection plugin of the host to which the task is delegated
 description:
-  - Returns the delegated host's C(ansible_connection), or else the connection of the play or the command line.
+  - Returns C(ansible_connection) of the play or of the delegated host, or else the connection keyword or command-line option.
   - In a loop, ansible-core uses the previous item's connection plugin for each host that has no C(ansible_connection). After an item for
     a local host, the remaining items would therefore run on the controller. To prevent this, set the task variable
     C(ansible_connection) to this lookup.
@@ -40,5 +40,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     def run(self, _terms: list[str], variables: Any = None, **_options: Any) -> list[str]:
         """Return a list with the name of one connection plugin."""
         task = TaskContext.current().task
-        host_variables = variables["hostvars"][task.delegate_to]
-        return [host_variables.get("ansible_connection") or task.get_play().connection]
+        play = task.get_play()
+        if "ansible_connection" in play.vars:
+            return [self._templar.template(play.vars["ansible_connection"])]
+        return [variables["hostvars"][task.delegate_to].get("ansible_connection", play.connection)]

@@ -34,26 +34,34 @@ def test_each_loop_over_several_hosts_selects_the_connection_of_each_item() -> N
     assert [task["name"] for task in loops if task.get("vars", {}).get("ansible_connection") != CONNECTION] == []
 
 
+def connections_of_items(directory: Path, items: list[str], keywords: dict[str, Any], *options: str) -> list[str]:
+    """Run a delegated loop in a play with `keywords`, and return the connection that each item used."""
+    (directory / "ssh").write_text(SSH)
+    (directory / "ssh").chmod(0o755)
+    hosts = {"here": {"ansible_connection": "local"}, "remote": {"ansible_connection": "ssh"}, "plain": {}}
+    (directory / "hosts.json").write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_ssh_executable": f"{directory}/ssh"}}}))
+    task = {
+        "ansible.builtin.raw": f"echo ${{CONNECTION:-local}} >>{directory}/connections",
+        "delegate_to": "{{ item }}",
+        "loop": items,
+        "vars": {"ansible_connection": CONNECTION},
+    }
+    (directory / "play.json").write_text(json.dumps([{"hosts": "here", "gather_facts": False, "tasks": [task], **keywords}]))
+    code, output = run(directory / "hosts.json", directory / "play.json", *options)
+    assert code == 0, output
+    return (directory / "connections").read_text().split()
+
+
 @pytest.mark.parametrize(
     ("keywords", "options", "default"),
     [({}, [], "ssh"), ({}, ["-c", "local"], "local"), ({"connection": "local"}, [], "local")],
-    ids=["default", "command line", "play"],
+    ids=["default", "command line", "keyword"],
 )
 def test_an_item_does_not_inherit_the_previous_connection(tmp_path: Path, keywords: dict, options: list[str], default: str) -> None:
-    (tmp_path / "ssh").write_text(SSH)
-    (tmp_path / "ssh").chmod(0o755)
-    hosts = {"here": {"ansible_connection": "local"}, "remote": {"ansible_connection": "ssh"}, "plain": {}}
-    (tmp_path / "hosts.json").write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_ssh_executable": f"{tmp_path}/ssh"}}}))
-    task = {
-        "ansible.builtin.raw": f"echo {{{{ item }}}} ${{CONNECTION:-local}} >>{tmp_path}/connections",
-        "delegate_to": "{{ item }}",
-        "loop": ["here", "plain", "localhost", "plain", "remote", "plain"],
-        "vars": {"ansible_connection": CONNECTION},
-    }
-    (tmp_path / "play.json").write_text(json.dumps([{"hosts": "here", "gather_facts": False, "tasks": [task], **keywords}]))
+    connections = connections_of_items(tmp_path, ["here", "plain", "localhost", "plain", "remote", "plain"], keywords, *options)
+    assert connections == ["local", default, "local", default, "ssh", default]
 
-    code, output = run(tmp_path / "hosts.json", tmp_path / "play.json", *options)
 
-    assert code == 0, output
-    plain = f"plain {default}"
-    assert (tmp_path / "connections").read_text().splitlines() == ["here local", plain, "localhost local", plain, "remote ssh", plain]
+def test_a_plays_variable_overrides_the_inventory(tmp_path: Path) -> None:
+    keywords = {"vars": {"ansible_connection": "{{ 'local' }}"}}
+    assert connections_of_items(tmp_path, ["remote", "plain"], keywords) == ["local", "local"]
