@@ -201,7 +201,7 @@ def should_abort_drill(step: Mapping[str, Any], result: Mapping[str, Any], why: 
     if result.get("unreachable"):
         return True
     if step["do"] == "wait":
-        # The checks evaluate a timeout. If the wait itself failed, the fault would end early, and the drill could pass without testing it.
+        # A wait that times out has kept the fault active. A wait whose module fails returns early, which shortens the fault.
         return bool(step["must"] or result.get("failed"))
     return not (step["do"] == "run" and step["may_fail"])
 
