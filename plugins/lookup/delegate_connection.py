@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible._internal._task import TaskContext  # The variables of a connection contain neither the loop's item nor the host's name.
+from ansible._internal._task import TaskContext  # No public API gives a connection variable the name of the delegated host.
 from ansible.plugins.lookup import LookupBase
 
 DOCUMENTATION = r"""
@@ -43,4 +43,5 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         play = task.get_play()
         if "ansible_connection" in play.vars:
             return [self._templar.template(play.vars["ansible_connection"])]
-        return [variables["hostvars"][task.delegate_to].get("ansible_connection", play.connection)]
+        host_variables = variables["hostvars"][task.delegate_to]
+        return [host_variables.get("ansible_connection", play.connection)]

@@ -20,7 +20,7 @@ CONSTANT_DELEGATES = ("localhost", "{{ lock_host }}")
 
 def delegated_loops(tasks: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     for task in tasks:
-        if "loop" in task and task.get("delegate_to", "localhost") not in CONSTANT_DELEGATES:
+        if "loop" in task and "delegate_to" in task and task["delegate_to"] not in CONSTANT_DELEGATES:
             yield task
         for key in ("tasks", "pre_tasks", "post_tasks", "block", "rescue", "always"):
             yield from delegated_loops(task.get(key, []))
