@@ -540,8 +540,8 @@ _ALL: tuple[Drill, ...] = (
         steps_ensemble.ensemble_data_loss_steps,
         _OUTAGE,
         bounds={
-            # These times are measured from when the ZooKeeper quorum is back. Each master checks ZooKeeper once per second, or every 2 s
-            # with TLS, and opens a new session. The cluster state is then written back to ZooKeeper from the masters' own copies.
+            # These times are measured from when the ZooKeeper quorum is back. Each master checks ZooKeeper once per second, and opens a
+            # new session. The cluster state is then written back to ZooKeeper from the masters' own copies.
             SPARKD: {"max_led_again_s": 5, "max_first_submission_s": 7, "max_workers_back_s": 8},
         },
         ends=ANYBODY,

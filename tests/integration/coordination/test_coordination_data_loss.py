@@ -15,7 +15,7 @@ from sparkd import cli
 from sparkd.coordination import backup, backup_io, records
 from sparkd.coordination.zookeeper import bootstrap as founding
 from sparkd.coordination.zookeeper.client import Bridge, NotConnected
-from sparkd.coordination.zookeeper.engine import LOST_S, ZookeeperEngine
+from sparkd.coordination.zookeeper.engine import DATA_LOSS_CHECK_DELAY_S, LOST_S, ZookeeperEngine
 from sparkd.coordination.zookeeper.snapshot_files import read_store_json
 from sparkd.settings import RecoverySettings
 from sparkd.util.clock import unix_time_ms
@@ -132,7 +132,7 @@ async def test_an_empty_standalone_server_does_not_replace_the_ensemble(zookeepe
             alone.start()
             await asyncio.to_thread(ensemble.wait_for_quorum, 1)
             assert alone.mode() == "standalone"
-            await asyncio.sleep(3 * LOST_S)
+            await asyncio.sleep(DATA_LOSS_CHECK_DELAY_S + 3 * LOST_S)
             assert a.names()[1:] in (["suspended"], ["suspended", "deposed"]), "the session may end, the cluster may not"
             assert b.names() == []
             await asyncio.to_thread(alone.kill)

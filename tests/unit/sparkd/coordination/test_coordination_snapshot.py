@@ -142,11 +142,38 @@ def test_a_zxid_seen_during_the_probe_is_not_mistaken_for_data_loss(monkeypatch:
         raise AssertionError("the session was given up")
 
     monkeypatch.setattr("sparkd.coordination.zookeeper.engine.LOST_S", 0)
+    monkeypatch.setattr("sparkd.coordination.zookeeper.engine.DATA_LOSS_CHECK_DELAY_S", 0)
     monkeypatch.setattr(ensemble_probe, "query_latest_zxids", newest)
     monkeypatch.setattr(engine, "_bridge", bridge)
     monkeypatch.setattr(engine, "_restart_session", given_up)
     asyncio.run(engine._monitor_data_loss())
     assert asked == [11, 16, 21]
+
+
+@pytest.mark.parametrize("uses_tls", [False, True])
+def test_data_loss_probes_skip_a_short_outage_and_then_run_every_second(monkeypatch: pytest.MonkeyPatch, uses_tls: bool) -> None:
+    short_outage = range(3, 5)
+    long_outage = range(10, 16)
+    state = SimpleNamespace(now_s=0)
+    engine = ZookeeperEngine(RecoverySettings(mode="ZOOKEEPER", zookeeper_url="h:2181"), lambda: state.now_s)
+    bridge = SimpleNamespace(connected=True, last_seen_zxid=10)
+    probe_times = []
+
+    async def advance_clock(seconds: float) -> None:
+        state.now_s += seconds
+        bridge.connected = state.now_s not in short_outage and state.now_s not in long_outage
+        engine._closed = state.now_s >= 20
+
+    def record_probe(_hosts: str, _secret: str, _tls: object) -> list[int | str]:
+        probe_times.append(state.now_s)
+        return ["h:2181: connection refused"]
+
+    monkeypatch.setattr(asyncio, "sleep", advance_clock)
+    monkeypatch.setattr(ensemble_probe, "query_latest_zxids", record_probe)
+    monkeypatch.setattr(engine, "_bridge", bridge)
+    monkeypatch.setattr(engine, "_tls", object() if uses_tls else None)
+    asyncio.run(engine._monitor_data_loss())
+    assert probe_times == [12, 13, 14, 15]
 
 
 def test_the_snapshot_of_a_replaced_cluster_is_archived(tmp_path: Path) -> None:
