@@ -107,7 +107,7 @@ DEFAULTS: Mapping[str, Bounds] = {
         "max_shell_answer_s": 10,
         # JVM startup dominates this time. Measured values range from 15 to 41 s.
         "max_new_application_s": 60,
-        # The time until a new submission is accepted. It covers the start of the Python client and the master's write of the submission.
+        # The time until a new submission is accepted. It covers the search for the leader and the master's write of the submission.
         "max_new_submission_s": 5,
         # A leader that is cut off from ZooKeeper keeps reporting ALIVE for 0.75 x the ZooKeeper session timeout.
         "max_step_down_s": _session_timeout_threshold(0),

@@ -1,7 +1,7 @@
 """Record a JSON line whenever a driver changes its state or worker, until SIGTERM.
 
 A soak test submits thousands of drivers, but the leader lists only a limited number of completed drivers. Reading the list once at the
-end would miss most of them, so this script polls throughout the test. Needs Python 3.11 and only the standard library.
+end would miss most of them, so this script polls throughout the test.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any
 from drill_drivers import Sparkd, add_cluster_options, fill_default_options, make_status_client
 from drill_pages import Log, Page, Pages, monotonic_now
 
-#: The seconds between calls of `sparkd list drivers`. That command reports how often each driver was restarted; the JSON endpoint does not.
+#: The seconds between requests for sparkd's driver list. That list reports how often each driver was restarted; the JSON endpoint does not.
 LIST_S = 15.0
 
 Known = dict[str, dict[str, Any]]
@@ -28,8 +28,8 @@ def driver_fields_from_status_row(row: Mapping[str, Any]) -> dict[str, Any]:
     return {"state": str(row.get("state")), "worker": "" if worker == "None" else worker}
 
 
-def driver_fields_from_cli_row(row: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a driver's fields from a row of `sparkd list drivers`."""
+def driver_fields_from_rest_row(row: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a driver's fields from a row of sparkd's driver list."""
     return {**driver_fields_from_status_row(row), **{name: row[name] for name in ("supervise", "attempt", "runs") if name in row}}
 
 
@@ -82,7 +82,7 @@ def main(arguments: Sequence[str] | None = None, stop: threading.Event | None = 
                 listed = time.monotonic()
                 lines += track_driver_changes(
                     "",
-                    {str(row.get("id")): driver_fields_from_cli_row(row) for row in sparkd.list_drivers_or_empty()},
+                    {str(row.get("id")): driver_fields_from_rest_row(row) for row in sparkd.list_drivers_or_empty()},
                     monotonic_now(),
                     known,
                 )

@@ -25,6 +25,7 @@ from drill_drivers import (
     fill_default_options,
     make_status_client,
     make_submission_client,
+    parse_size_mib,
     require_options,
 )
 from drill_pages import FINAL, NOT_LISTED, RELAUNCHING, Log, Page, Watch, monotonic_now, read_json_lines
@@ -42,17 +43,10 @@ AGAIN_S = 15.0
 INTERVAL_S = {"sparkd": 1.0, "apache": 5.0}
 PATIENCE_S = {"sparkd": 60.0, "apache": 0.0}
 UNDER_WAY_MAX = 30
-MIB = {"k": 1 / 1024, "m": 1, "g": 1024}
 
 
 class Failure(Exception):  # noqa: N818 - The name matches the "failure" record.
     """A command failed. The message describes the observed state."""
-
-
-def parse_size_mib(text: str) -> float:
-    """Convert a size such as `64m` to MiB. Raises ValueError."""
-    unit = text[-1:].lower()
-    return float(text[:-1]) * MIB[unit] if unit in MIB else float(text)
 
 
 class Work:

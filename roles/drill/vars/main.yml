@@ -406,7 +406,7 @@ _drill_cluster:
   run: "{{ drill_dir }}/run.sh"
   ran: "{{ _drill_runs_file }}"
   memory: "{{ drill_submit_memory }}"
-  sparkd: "{{ cluster_sparkd }}"
+  sparkd_lib: "{{ sparkd_home }}/lib"
   spark_home: "{{ spark_home }}"
 
 # The files that the drill installs on or removes from this host.

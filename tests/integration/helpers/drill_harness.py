@@ -195,10 +195,7 @@ class Recorder(ObserverHost):
         self.watch("--epochs", *targets)
 
     def _submitter(self, out: str, *more: str) -> list[str]:
-        sparkd = self.directory / "sparkd"
-        sparkd.write_text(f'#!/bin/sh\nexec {sys.executable} -m sparkd.cli "$@"\n')
-        sparkd.chmod(0o755)
-        program = [sys.executable, str(FILES / "submitter.py"), "--daemons=sparkd", f"--sparkd={sparkd}"]
+        program = [sys.executable, str(FILES / "submitter.py"), "--daemons=sparkd"]
         program += [f"--rest={master.name}=127.0.0.1:{master.rest}" for master in self.cluster.ports.masters]
         return [*program, f"--run={self.directory / 'run.sh'}", f"--ran={self.ran}", f"--out={self.directory / out}", *more]
 

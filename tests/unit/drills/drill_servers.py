@@ -181,6 +181,17 @@ class Cluster:
             return 200, json.dumps({"success": True, "submissionId": driver}).encode()
 
 
+@contextmanager
+def sparkd_leader(respond: Callable[[str, Any], Any] = lambda _path, _body: {"id": "driver-1"}) -> Iterator[str]:
+    """Serve the JSON value of respond(path, JSON body) as sparkd's REST API. Yield the value for the option --rest."""
+
+    def reply(_method: str, path: str, body: bytes) -> Reply:
+        return 200, json.dumps(respond(path, json.loads(body or "null"))).encode()
+
+    with http(reply) as port:
+        yield f"a=127.0.0.1:{port}"
+
+
 def spark_home(directory: Path, submit: str = "exit 1") -> Path:
     """Create a fake Spark installation with jars and the given spark-submit script."""
     (directory / "jars").mkdir(parents=True)

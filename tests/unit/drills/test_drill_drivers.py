@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_servers import FILES, Clock, Cluster, http, spark_home
+from drill_servers import FILES, Clock, Cluster, http, spark_home, sparkd_leader
 
 import drill_drivers  # isort: skip - drill_servers sets sys.path.
 from drill_drivers import DriverRequest, Rest, Rpc, Sparkd  # isort: skip
@@ -198,20 +198,40 @@ def test_standby_rejection_is_recorded_after_the_timeout(tmp_path: Path) -> None
 
 
 def test_sparkd_is_given_the_key_as_request_id(tmp_path: Path) -> None:
-    program = tmp_path / "sparkd"
-    program.write_text(f'#!/bin/sh\nprintf "%s\\n" "$SPARKD_MASTERS" "$@" > {tmp_path}/argv\necho driver-1\n')
-    program.chmod(0o755)
-    given = options(tmp_path, f"--sparkd={program}", "--rest=a=h1:6066", "--rest=b=h2:6066")
-    assert Sparkd(given).submit(DriverRequest("k-7", 2), 9).driver == "driver-1"
-    masters, *argv = (tmp_path / "argv").read_text().splitlines()
-    assert masters == "h1:6066,h2:6066"
-    assert {"--request-id=k-7", "--patience=9s", "--name=drill-7", "--cores=1", "--memory=64m"} <= set(argv)
-    assert argv[argv.index("--") + 1 :] == ["/bin/sh", "/d/run.sh", f"{tmp_path}/ran", "k-7", "2"]
-    program.write_text("#!/bin/sh\necho no leader >&2\nexit 1\n")
-    outcome = Sparkd(given).submit(ORDER, 0)
-    assert (outcome.driver, outcome.error, outcome.unknown) == (None, "no leader", False)
-    given.sparkd = str(tmp_path / "none")
-    assert "FileNotFoundError" in str(Sparkd(given).submit(ORDER, 0).error)
+    requests = []
+
+    def accept(path: str, body: Any) -> dict[str, str]:
+        requests.append((path, body))
+        return {"id": "driver-1", "message": "killed"}
+
+    with http(lambda *_: None) as silent_port, sparkd_leader(accept) as leader:
+        client = Sparkd(options(tmp_path, f"--rest=b=127.0.0.1:{silent_port}", f"--rest={leader}"))
+        assert client.submit(DriverRequest("k-7", 2), 9).driver == "driver-1"
+        assert client.kill("driver-1") == ""
+    description = {
+        "kind": "command",
+        "name": "drill-7",
+        "argv": ["/bin/sh", "/d/run.sh", f"{tmp_path}/ran", "k-7", "2"],
+        "cores": 1,
+        "memory_mb": 64,
+        "supervise": False,
+    }
+    assert requests == [
+        ("/sparkd/v1/drivers", {"description": description, "request_id": "k-7"}),
+        ("/sparkd/v1/drivers/driver-1/kill", {"give_up": False}),
+    ]
+
+
+def test_sparkd_rejections_are_reported(tmp_path: Path) -> None:
+    with http(lambda *_: (400, b'{"error": "the request is invalid"}')) as port:
+        client = Sparkd(options(tmp_path, f"--rest=a=127.0.0.1:{port}"))
+        outcome = client.submit(ORDER, 9)
+        assert (outcome.driver, outcome.unknown) == (None, False)
+        assert "the request is invalid" in outcome.error
+        assert "the request is invalid" in client.kill("driver-1")
+        with pytest.raises(ValueError, match="the request is invalid"):
+            client.list_drivers()
+        assert client.list_drivers_or_empty() == []
 
 
 # --- options --------------------------------------------------------------------------------------------------------------

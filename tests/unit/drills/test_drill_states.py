@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import json
-import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
 import pytest
+from drill_servers import sparkd_leader
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "roles" / "drill" / "files"))
-
-import drill_states
+import drill_states  # isort: skip - drill_servers sets sys.path.
 
 
 def row(number: int, state: str, worker: object = "worker-1") -> dict[str, Any]:
@@ -37,7 +35,7 @@ def test_only_changes_are_recorded() -> None:
 def test_restart_count_survives_a_later_json_update() -> None:
     known: drill_states.Known = {}
     listed = {**row(1, "RUNNING"), "attempt": 2, "supervise": True, "runs": 1, "message": "not kept"}
-    [line] = drill_states.track_driver_changes("", {"d-1": drill_states.driver_fields_from_cli_row(listed)}, 1.0, known)
+    [line] = drill_states.track_driver_changes("", {"d-1": drill_states.driver_fields_from_rest_row(listed)}, 1.0, known)
     assert (line["attempt"], line["supervise"], line["runs"], "message" in line) == (2, True, 1, False)
     assert (
         list(drill_states.track_driver_changes("a", {"d-1": drill_states.driver_fields_from_status_row(row(1, "RUNNING"))}, 2.0, known))
@@ -84,16 +82,10 @@ def test_only_the_leader_is_used(tmp_path: Path) -> None:
 
 def test_sparkd_driver_list_is_also_polled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drill_states, "LIST_S", 0.1)
-    program = tmp_path / "sparkd"
     listed = [{"id": "d-1", "state": "RUNNING", "worker": "w-1", "attempt": 2, "supervise": True, "runs": 1}]
-    program.write_text(f"#!/bin/sh\n[ \"$*\" = 'list drivers --json' ] && echo '{json.dumps(listed)}'\n")
-    program.chmod(0o755)
-    cluster = tmp_path / "cluster.json"
-    cluster.write_text(json.dumps({"daemons": "sparkd", "sparkd": str(program), "page": ["a=127.0.0.1:9"]}))
     out = tmp_path / "states.jsonl"
-    drill_states.main([f"--cluster={cluster}", f"--out={out}", "--interval-s=0.05", "--seconds=1"], threading.Event())
+    with sparkd_leader(lambda _path, _body: {"drivers": listed}) as leader:
+        given = ["--page=a=127.0.0.1:9", f"--rest={leader}", f"--out={out}", "--interval-s=0.05", "--seconds=1"]
+        drill_states.main(given, threading.Event())
     _, line, _ = map(json.loads, out.read_text().splitlines())
     assert (line["id"], line["attempt"], line["state"]) == ("d-1", 2, "RUNNING")
-    program.write_text("#!/bin/sh\nexit 1\n")
-    drill_states.main([f"--cluster={cluster}", f"--out={out}", "--interval-s=0.05", "--seconds=0.4"], threading.Event())
-    assert len(out.read_text().splitlines()) == 2

@@ -124,14 +124,13 @@ def test_the_observer_imports_nothing_after_it_switches_user(ca: Authority, acce
 
 
 def test_the_submitting_programs_use_tls_and_the_token(ca: Authority, access: Path, tmp_path: Path) -> None:
-    sparkd = tmp_path / "sparkd"
-    sparkd.write_text("""#!/bin/sh\nprintf '[{"masters": "%s", "ca": "%s"}]' "$SPARKD_MASTERS" "$SPARKD_CA_FILE"\n""")
-    sparkd.chmod(0o755)
+    (access / "token").chmod(0o600)
     parser = argparse.ArgumentParser()
     drill_drivers.add_cluster_options(parser)
-    with serve(PAGE, server_context(ca.issue("server")), needs_token=True) as master:
-        cluster = {"page": [f"a={master.endpoint}"], "rest": ["a=a:6066", "b=b:6066"], "sparkd": str(sparkd)}
+    context = server_context(ca.issue("server"))
+    with serve(PAGE, context, needs_token=True) as page, serve(b'{"drivers": [{"id": "d-1"}]}', context, needs_token=True) as rest:
+        cluster = {"page": [f"a={page.endpoint}"], "rest": [f"a={rest.endpoint}"]}
         (tmp_path / "cluster.json").write_text(json.dumps({**cluster, "ca_file": str(ca.file), "token_file": str(access / "token")}))
         options = drill_drivers.fill_default_options(parser.parse_args([f"--cluster={tmp_path}/cluster.json"]))
         assert drill_drivers.make_status_client(options).query_all_masters()["a"].status == "ALIVE"
-    assert drill_drivers.Sparkd(options).list_drivers() == [{"masters": "https://a:6066,https://b:6066", "ca": str(ca.file)}]
+        assert drill_drivers.Sparkd(options).list_drivers() == [{"id": "d-1"}]

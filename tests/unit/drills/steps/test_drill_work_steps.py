@@ -14,12 +14,13 @@ from typing import Any
 
 import pytest
 import yaml
-from drill_servers import Clock, Cluster, http, lines, spark_home
+from drill_servers import Clock, Cluster, http, lines, spark_home, sparkd_leader
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_work_script_output
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as plan_work
 
-import drill_pages  # isort: skip - drill_servers sets sys.path.
+import drill_drivers  # isort: skip - drill_servers sets sys.path.
+import drill_pages  # isort: skip
 import submitter  # isort: skip
 import work  # isort: skip
 from drill_pages import Page, Pages, Watch  # isort: skip
@@ -108,27 +109,31 @@ def test_jvms_are_submitted_one_at_a_time_and_followed(cluster: Cluster, given: 
 
 
 def test_sparkd_submissions_run_concurrently(tmp_path: Path) -> None:
-    program = tmp_path / "sparkd"
-    # No submission gets a response until all three have arrived.
-    came = f'echo >> {tmp_path}/came; until [ "$(wc -l < {tmp_path}/came)" -ge 3 ]; do sleep 0.05; done'
-    program.write_text(f"#!/bin/sh\n{came}\necho driver-1\n")
-    program.chmod(0o755)
-    common = ["--key=k", f"--out={tmp_path}/out.jsonl", f"--sparkd={program}", "--run=/r", "--ran=/ran"]
-    submitter.main([*common, "--submissions=3", "--interval-s=0.1"], threading.Event())
+    all_have_arrived = threading.Barrier(3, timeout=30)
+
+    def accept(_path: str, _body: Any) -> dict[str, str]:
+        all_have_arrived.wait()
+        return {"id": "driver-1"}
+
+    with sparkd_leader(accept) as leader:
+        common = ["--key=k", f"--out={tmp_path}/out.jsonl", f"--rest={leader}", "--run=/r", "--ran=/ran"]
+        submitter.main([*common, "--submissions=3", "--interval-s=0.1"], threading.Event())
     made = lines(tmp_path / "out.jsonl", "submission")
     assert sorted(line["key"] for line in made) == ["k-1", "k-2", "k-3"]
     assert max(line["begin"] for line in made) < min(line["end"] for line in made)
 
 
 def test_supervise_every_marks_some_submissions(tmp_path: Path) -> None:
-    program = tmp_path / "sparkd"
-    program.write_text(f'#!/bin/sh\necho "$@" >> {tmp_path}/asked\necho driver-1\n')
-    program.chmod(0o755)
-    common = ["--key=k", f"--out={tmp_path}/out.jsonl", f"--sparkd={program}", "--run=/r", "--ran=/ran"]
-    submitter.main([*common, "--submissions=6", "--interval-s=0.01", "--supervise-every=3"], threading.Event())
-    asked = (tmp_path / "asked").read_text().splitlines()
-    assert sorted(word for line in asked if "--supervise" in line for word in line.split() if word.startswith("k-")) == ["k-3", "k-6"]
-    assert len(asked) == 6
+    is_supervised = {}
+
+    def accept(_path: str, body: Any) -> dict[str, str]:
+        is_supervised[body["request_id"]] = body["description"]["supervise"]
+        return {"id": "driver-1"}
+
+    with sparkd_leader(accept) as leader:
+        common = ["--key=k", f"--out={tmp_path}/out.jsonl", f"--rest={leader}", "--run=/r", "--ran=/ran"]
+        submitter.main([*common, "--submissions=6", "--interval-s=0.01", "--supervise-every=3"], threading.Event())
+    assert is_supervised == {"k-1": False, "k-2": False, "k-3": True, "k-4": False, "k-5": False, "k-6": True}
 
 
 def test_stopped_stream_finishes_submissions_in_flight(cluster: Cluster, given: list[str], tmp_path: Path) -> None:
@@ -137,12 +142,9 @@ def test_stopped_stream_finishes_submissions_in_flight(cluster: Cluster, given: 
 
 
 def test_stream_makes_a_final_submission_on_request(tmp_path: Path) -> None:
-    program = tmp_path / "sparkd"
-    program.write_text("#!/bin/sh\necho driver-1\n")
-    program.chmod(0o755)
     files = [f"--out={tmp_path}/out.jsonl", f"--new-out={tmp_path}/new.jsonl"]
-    rest = ["--key=k", "--interval-s=60", f"--sparkd={program}", "--run=/r", "--ran=/ran"]
-    with subprocess.Popen([sys.executable, submitter.__file__, *files, *rest], stdin=subprocess.DEVNULL) as stream:
+    command = [sys.executable, submitter.__file__, *files, "--key=k", "--interval-s=60", "--run=/r", "--ran=/ran"]
+    with sparkd_leader() as leader, subprocess.Popen([*command, f"--rest={leader}"], stdin=subprocess.DEVNULL) as stream:
         try:
             deadline = time.monotonic() + 30
             while not (tmp_path / "out.jsonl").exists() or not lines(tmp_path / "out.jsonl", "submission"):
@@ -323,6 +325,6 @@ def test_a_word_count_is_waited_for_until_half_way(tmp_path: Path, capsys: pytes
 
 
 def test_memory_in_mebibytes() -> None:
-    assert [work.parse_size_mib(text) for text in ("64m", "2g", "512", "2048k")] == [64, 2048, 512, 2]
+    assert [drill_drivers.parse_size_mib(text) for text in ("64m", "2g", "512", "2048k", "1GB")] == [64, 2048, 512, 2, 1024]
     with pytest.raises(ValueError):
-        work.parse_size_mib("x")
+        drill_drivers.parse_size_mib("x")
