@@ -6,7 +6,6 @@ spark_auto_size: false
 spark_job_limits: false
 spark_queues: {}
 spark_shuffle_service: false
-spark_class_archive: false
 spark_defaults: {spark.dynamicAllocation.enabled: false}
 spark_short_lease_ms: 0
 spark_silence_restarts_drivers: false
