@@ -2,7 +2,7 @@
 # `make release` builds the archive for Ansible Galaxy and adds the key `repository`.
 namespace: spark_ha
 name: standalone
-version: 0.8.0-dev0
+version: 0.8.0
 description: Deploy highly available Apache Spark standalone clusters with one Ansible run, and test them with failover drills
 readme: README.md
 authors: [spark-ha]
