@@ -7,7 +7,7 @@ MAKEFLAGS += --no-print-directory
 
 INVENTORY ?= inventory/lab
 # The commit from which `make release-gate` upgrades a cluster.
-export PREVIOUS_RELEASE ?= 02c36b3e
+export PREVIOUS_RELEASE ?= 453ae0c0
 bin := .venv/bin
 play := $(bin)/ansible-playbook -i $(INVENTORY)
 stage := scripts/stage

@@ -9,6 +9,7 @@ import shutil
 import pytest
 import yaml
 from labs import PROGRAMS, ROOT, committed_rows, run, until
+from release_checkouts import check_out_release
 
 from sparkd.client import rest
 
@@ -16,6 +17,8 @@ from .workload import ONE_CORE, PROJECT, installed_sparkd
 
 pytestmark = pytest.mark.lab_last
 
+#: Release 0.7.0 was the last that deployed an open cluster by default.
+OPEN_RELEASE = "327d3195"
 SETTINGS = "group_vars/all/main.yml"
 LOGIN = {"cluster_name": "example", "ansible_user": "admin"}
 ACCEPT = ("-e", "accept_new_defaults=true")
@@ -45,16 +48,17 @@ def expect_new_rows(lab, stream):
 
 
 @pytest.fixture(scope="module")
-def stream(lab, previous):
+def stream(lab, tmp_path_factory):
     """The id of a running stream on the open cluster."""
+    checkout = check_out_release(OPEN_RELEASE, tmp_path_factory.mktemp("open"))
     lab.play("playbooks/destroy.yml", "-e", "destroy_confirm=example destroy_data=true")
     write_settings(lab, {})
     lab.set_variables({"spark_separate_users": False, "spark_web_users": {}})
     shutil.rmtree(lab.bundles, ignore_errors=True)
-    lab.deploy(checkout=previous)
+    lab.deploy(checkout=checkout)
     lab.shared_directory("open")
     program = ["--working-dir", ".", "--py", "stream.py", "--", "/srv/shared/open", "1"]
-    driver_id = lab.submit("--supervise", *ONE_CORE, *program, cwd=PROJECT, checkout=previous)
+    driver_id = lab.submit("--supervise", *ONE_CORE, *program, cwd=PROJECT, checkout=checkout)
     expect_new_rows(lab, driver_id)
     return driver_id
 
