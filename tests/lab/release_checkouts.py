@@ -10,6 +10,8 @@ from labs import ROOT, run
 from packaging.specifiers import SpecifierSet
 from spark_runtimes import older_python
 
+RELEASE_0_7_COMMIT = "327d3195"
+
 
 def check_out_release(commit: str, checkout: Path) -> Path:
     """Create a checkout of an earlier commit with its own .venv, and return its directory."""

@@ -12,14 +12,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from data_servers import ROOT
 from polling import until
+from release_checkouts import RELEASE_0_7_COMMIT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings, steps
 
 from .catalog_sparks import PASSWORD, Spark, catalog_server
 
 pytestmark = pytest.mark.usefixtures("orphans")
-#: The commit of release 0.7.0, which created catalogs without constraints.
-OLD_RELEASE = "327d3195"
 OLD_SETUP = """
 import json, sys, types
 from ansible_collections.spark_ha.standalone.plugins.modules import table_catalog
@@ -74,11 +73,11 @@ class Catalog:
         return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def deploy_old_release(self):
-        """Create the schema and the host's record with the module of OLD_RELEASE."""
+        """Create the schema and the host's record with the module of release 0.7.0, which created no constraints."""
         collections = self.spark.root / "old"
         checkout = collections / "ansible_collections/spark_ha/standalone"
         checkout.mkdir(parents=True)
-        archive = subprocess.check_output(["git", "archive", OLD_RELEASE, "plugins", "daemons"], cwd=ROOT)
+        archive = subprocess.check_output(["git", "archive", RELEASE_0_7_COMMIT, "plugins", "daemons"], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=checkout, check=True)
         options = vars(self.spark.installation) | {"url": self.url, "password": PASSWORD, "warehouse": self.spark.warehouse}
         options |= {"record": f"{self.spark.root}/record", "repeat": False}

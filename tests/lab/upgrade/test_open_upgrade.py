@@ -9,7 +9,7 @@ import shutil
 import pytest
 import yaml
 from labs import PROGRAMS, ROOT, committed_rows, run, until
-from release_checkouts import check_out_release
+from release_checkouts import RELEASE_0_7_COMMIT, check_out_release
 
 from sparkd.client import rest
 
@@ -17,8 +17,6 @@ from .workload import ONE_CORE, PROJECT, installed_sparkd
 
 pytestmark = pytest.mark.lab_last
 
-#: Release 0.7.0 was the last that deployed an open cluster by default.
-OPEN_RELEASE = "327d3195"
 SETTINGS = "group_vars/all/main.yml"
 LOGIN = {"cluster_name": "example", "ansible_user": "admin"}
 ACCEPT = ("-e", "accept_new_defaults=true")
@@ -50,7 +48,8 @@ def expect_new_rows(lab, stream):
 @pytest.fixture(scope="module")
 def stream(lab, tmp_path_factory):
     """The id of a running stream on the open cluster."""
-    checkout = check_out_release(OPEN_RELEASE, tmp_path_factory.mktemp("open"))
+    # Later releases deploy a secure cluster by default.
+    checkout = check_out_release(RELEASE_0_7_COMMIT, tmp_path_factory.mktemp("open"))
     lab.play("playbooks/destroy.yml", "-e", "destroy_confirm=example destroy_data=true")
     write_settings(lab, {})
     lab.set_variables({"spark_separate_users": False, "spark_web_users": {}})
