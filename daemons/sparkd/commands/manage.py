@@ -230,7 +230,7 @@ def run_status_command(argv: list[str]) -> int:
     return 0 if not args.wait or row["state"] == "FINISHED" else 1
 
 
-def _kill_driver_or_application(client: Client, entity: str, give_up: bool) -> str:
+def _kill_driver_or_application(client: Client, entity: str, give_up: bool, repeat_writes: bool) -> str:
     """Kill the driver with this id or, if there is none, the application with this id.
 
     Id formats are configurable, so an id does not show whether it names a driver or an application. Raises Refused.
@@ -238,7 +238,7 @@ def _kill_driver_or_application(client: Client, entity: str, give_up: bool) -> s
     from ..client.rest import Refused
 
     try:
-        return client.kill(entity, give_up)
+        return client.kill(entity, give_up, repeat_writes)
     except Refused as no_driver:
         if no_driver.status != 404:
             raise
@@ -307,33 +307,42 @@ def run_kill_command(argv: list[str]) -> int:
         "--lost-attempts",
         action="store_true",
         help="only treat a driver's attempts on DEAD workers as ended. A running attempt continues. If the current attempt is lost, "
-        "the job runs again with --supervise, --disconnect-timeout or a remaining retry",
+        "the job runs again with --supervise, --disconnect-timeout or a remaining retry, but fails if it may have begun to write",
     )
     choice.add_argument(
         "--give-up",
         action="store_true",
         help="kill the driver, including a running attempt, and treat its attempts on unreachable workers as ended. "
-        "The job runs again only if its current attempt is unreachable and a retry remains",
+        "The job runs again only if its current attempt is unreachable and a retry remains. "
+        "That retry needs --repeat-writes if the attempt may have begun to write",
+    )
+    lost.add_argument(
+        "--repeat-writes", action="store_true", help="with --give-up: retry the job even if that can write its rows a second time"
     )
     add_connection_options(options)
     args = options.parse_args(argv)
     filters = [value for value in (args.user, args.state, args.queue) if value is not None]
     if bool(args.ids) == bool(filters) or not all(filters):  # An empty shell variable must not widen the selection.
         raise UsageError("Pass either ids, or any of --user, --state and --queue with a value that is not empty.")
+    if args.repeat_writes and not args.give_up:
+        raise UsageError("--repeat-writes requires --give-up")
     client = create_client(args)
     from ..client.rest import Refused
 
     answers, failed = {}, False
     for entity in args.ids or _select_ids_to_kill(client, args):
         try:
-            message = (
-                client.give_up_lost_attempts(entity) if args.lost_attempts else _kill_driver_or_application(client, entity, args.give_up)
-            )
+            if args.lost_attempts:
+                message = client.give_up_lost_attempts(entity)
+            else:
+                message = _kill_driver_or_application(client, entity, args.give_up, args.repeat_writes)
             answers[entity] = {"ok": True, "message": message}
         except Refused as refusal:
             if refusal.status in (401, 403):
                 raise
-            failed |= bool(args.ids) or refusal.status not in (404, 409)  # Selected work may have finished since the listing.
+            # Selected work may have finished since the listing. With --give-up, a conflict can also be a rejected retry.
+            tolerated = (404,) if args.give_up else (404, 409)
+            failed |= bool(args.ids) or refusal.status not in tolerated
             answers[entity] = {"ok": False, "message": str(refusal)}
         if not args.json:
             print(replace_control_characters(f"{entity}: {answers[entity]['message']}"))

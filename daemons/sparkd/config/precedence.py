@@ -19,7 +19,7 @@ from typing import TypeVar
 
 from ..core import sizes
 from ..core.resources import parse_driver_resources
-from ..core.values import INHERITS_PROPERTY, DriverDescription
+from ..core.values import INHERITS_PROPERTY, REPEAT_WRITES_PROPERTY, DriverDescription
 from ..shared import native_engine
 from . import adaptive_defaults, driver_properties
 from .portability import is_inheritable
@@ -172,7 +172,7 @@ def add_host_defaults(description: DriverDescription, host_file: Mapping[str, st
 
 def host_only_defaults(host_file: Mapping[str, str], portable: Collection[str]) -> dict[str, str]:
     """Return the entries of a worker's spark-defaults.conf that the worker adds to a driver."""
-    decided = {*portable, DRIVER_CORES, DRIVER_MEMORY}
+    decided = {*portable, DRIVER_CORES, DRIVER_MEMORY, REPEAT_WRITES_PROPERTY}  # The leader acts on these properties.
     return {key: value for key, value in host_file.items() if is_inheritable(key) and key not in decided}
 
 

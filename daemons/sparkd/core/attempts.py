@@ -6,6 +6,7 @@ An unreachable worker may still run the attempt, so time alone resolves it only 
 
 from __future__ import annotations
 
+from . import writes
 from .effects import EndProcess
 from .entities import Application, Attempt, Driver, Worker
 from .events import LogsSaved
@@ -173,7 +174,10 @@ def _format_kill_command_hint(option: str, driver: Driver) -> str:
 def lost_attempt_advice(driver: Driver) -> str:
     """Return the sentences that say how a lost attempt is given up, and whether the job then runs again."""
     description = driver.description
+    blocker = writes.find_repetition_blocker(driver) if driver.should_keep_running else ""
     if description.disconnect_timeout_s is None or driver.doubt:
+        if blocker and driver.may_retry:
+            return writes.format_give_up_choices(driver)
         if driver.should_keep_running and driver.may_retry:
             return (
                 f"{_format_kill_command_hint('--give-up', driver)} That runs the job again; to prevent it, "
@@ -183,7 +187,9 @@ def lost_attempt_advice(driver: Driver) -> str:
     # The job recovers by itself, so a late `--give-up` would kill its next attempt.
     automatic = f"The leader gives up the attempt {description.disconnect_timeout_s:.10g} s after its worker's last heartbeat."
     outlook = "The job does not run again."
-    if driver.reruns_after_lost_attempt:
+    if driver.reruns_after_lost_attempt and blocker:
+        outlook = f"The job then fails instead of running again, because {blocker}."
+    elif driver.reruns_after_lost_attempt:
         outlook = f"The job then runs again{', unless its timeout has expired' if description.timeout_s else ''}."
     return f"{automatic} {_format_kill_command_hint('--lost-attempts', driver)} {outlook}"
 

@@ -24,6 +24,7 @@ from . import (
     replacement,
     stale_restore,
     uploads,
+    writes,
 )
 from .bulk import pop_id_batch
 from .effects import Answer, EndProcess, LaunchDriver
@@ -178,6 +179,9 @@ def _accept_submission(cluster: ClusterState, driver: Driver, event: SubmitDrive
 
 def enqueue_driver(cluster: ClusterState, driver: Driver, now: Now) -> None:
     """Stop the drivers that a queued driver replaces, and make it schedulable unless it must wait for other processes."""
+    if writes.find_repetition_blocker(driver):  # A leader of 0.8.0 has queued this attempt, or has launched it in vain.
+        _fail_instead_of_repeating(cluster, driver, now, driver.message, ended=True)
+        return
     for other in cluster.exclusive_name_holders(driver):
         if other.number < driver.number:
             _stop_replaced_driver(cluster, other, driver, now)
@@ -273,6 +277,9 @@ def kill(cluster: ClusterState, event: KillDriver, now: Now) -> None:
     if driver is None:
         cluster.queue_outgoing_message(Answer(event.token, False, NO_SUCH_DRIVER.format(event.driver_id), event.driver_id))
         return
+    if why := _check_give_up(cluster, driver, event):
+        cluster.queue_outgoing_message(Answer(event.token, False, why, driver.id))
+        return
     if not driver.state.is_final:
         ok, message = True, _kill_active_driver(cluster, driver, event, now)
     elif event.give_up and any(attempt.end for attempt in driver.past):
@@ -290,15 +297,40 @@ def kill(cluster: ClusterState, event: KillDriver, now: Now) -> None:
     )
 
 
+def _is_unreachable(cluster: ClusterState, driver: Driver) -> bool:
+    return not driver.state.is_queued and not cluster.is_worker_connected(driver.worker_id)
+
+
+def _would_retry_after_give_up(cluster: ClusterState, driver: Driver) -> bool:
+    """Return whether `--give-up` retries an active driver, or has just done so."""
+    if _is_unreachable(cluster, driver):
+        return driver.may_retry
+    # A client repeats its request after a failover, which must not kill the retry.
+    is_retry = bool(driver.retried and driver.backoff_s)
+    return is_retry and not driver.kill_requested and bool(driver.past) and driver.past[-1].end == "given up"
+
+
+def _check_give_up(cluster: ClusterState, driver: Driver, event: KillDriver) -> str:
+    """Return why a request to give up an attempt is rejected, or ""."""
+    is_retried = event.give_up and not driver.state.is_final and _would_retry_after_give_up(cluster, driver)
+    if event.repeat_writes and not is_retried:
+        return (
+            f"Nothing was changed. --repeat-writes applies only if the worker of {driver.id} is unreachable, a retry remains, "
+            "and the job has not ended or been killed. Otherwise, submit the job again."
+        )
+    if is_retried and not event.repeat_writes and _is_unreachable(cluster, driver) and writes.find_repetition_blocker(driver):
+        return f"Attempt {driver.attempt} is not given up. {writes.format_give_up_choices(driver)}"
+    return ""
+
+
 def _kill_active_driver(cluster: ClusterState, driver: Driver, event: KillDriver, now: Now) -> str:
     """Apply a kill request to an active driver, and return the response's message."""
-    unreachable = not driver.state.is_queued and not cluster.is_worker_connected(driver.worker_id)
+    unreachable = _is_unreachable(cluster, driver)
     its_worker = f"its worker {driver.worker_id}".rstrip()  # A driver that was queued in a restored backup has no known worker.
-    # A client repeats its request after a failover, which must not kill the retry.
-    is_retry = driver.retried and driver.backoff_s
-    repeated = is_retry and not driver.kill_requested and driver.past and driver.past[-1].end == "given up"
-    if event.give_up and (driver.may_retry if unreachable else repeated):
+    if event.give_up and _would_retry_after_give_up(cluster, driver):
         if unreachable:
+            if event.repeat_writes:
+                writes.allow_repetition(driver)
             _retry_with_backoff(cluster, driver, now, f"an operator gave up the attempt because {its_worker} did not respond", ended=False)
         return f"Attempt {driver.attempt - 1} is given up, and the driver is retried. To end the driver, run `sparkd kill {driver.id}`"
     driver.killed_by = driver.killed_by or truncate_message(f"the master, because {event.why}" if event.why else event.by)
@@ -390,6 +422,7 @@ def record_reported_driver_state(cluster: ClusterState, worker: Worker, process:
     if lost and event is DriverEvent.FINISHED and not _was_application_killed_first(cluster, driver, process):
         driver.attempt -= 1
         driver.worker_id, driver.worker_address = worker.id, worker.host_and_port
+        writes.record_reported_writes(cluster, driver, process)
         _copy_run_details_from_report(driver, process)
         _complete_driver(
             cluster,
@@ -420,6 +453,7 @@ def _dispatch_current_attempt_report(
     if process.resources and not driver.resources:  # Stored by 0.1.0 or earlier: a record without resources.
         driver.resources = process.resources
         cluster.mark_record_changed("driver", driver.id)
+    writes.record_reported_writes(cluster, driver, process)
     if event is DriverEvent.STARTED:
         _record_driver_running(cluster, driver, worker, process, now)
     elif event is DriverEvent.NOT_STARTED:
@@ -464,6 +498,7 @@ def _set_or_clear_delay_message(driver: Driver, process: ProcessReport, new_run:
 
 def _requeue_after_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
     """Exclude a worker that could not start a driver, and queue the driver again, unless a kill was requested."""
+    writes.record_unstarted_attempt(driver)
     if driver.kill_requested:
         _retry_or_complete_driver(cluster, driver, worker, process, DriverEvent.NEVER_STARTED, now)
         return
@@ -472,7 +507,7 @@ def _requeue_after_failed_start(cluster: ClusterState, driver: Driver, worker: W
     relaunch(cluster, driver, now, f"worker {worker.id} could not start it: {process.message}", DriverEvent.NOT_STARTED)
     # The driver is back in the queue. After its second failed start, delay each retry. The driver's own files may be filling the
     # disks, and immediate retries would then fill the disk of one worker after another.
-    if driver.unstarted > 1:
+    if driver.unstarted > 1 and driver.state.is_queued:
         cluster.enqueue_driver(driver, now.boot_s + backoff.backoff_delay_s(driver.unstarted))
 
 
@@ -481,6 +516,8 @@ def _relaunch_or_end_interrupted_driver(cluster: ClusterState, driver: Driver, w
     if process.evicted:
         _flag_if_timed_out(driver, now)
     if _should_relaunch_elsewhere(driver, process):
+        if writes.find_repetition_blocker(driver):  # The job ends with this attempt, so its status needs the attempt's details.
+            _copy_run_details_from_report(driver, process)
         relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
     else:
         event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
@@ -496,15 +533,15 @@ def _retry_or_complete_driver(
         backoff.record_successful_run(cluster, worker, driver.process_ref)
     is_retry_due = event in (DriverEvent.FAILED, DriverEvent.ERROR) and driver.may_retry
     final_notice = process.usage.notices.final if process.usage and process.usage.notices else ""
-    if is_retry_due and not final_notice:
-        _retry_with_backoff(cluster, driver, now, f"it failed on worker {worker.id}: {process.message}")
-        return
-    cause = event if process.exit_code is None else f"{event}, exit code {to_java_exit_status(process.exit_code)}"
     message = process.message
     if process.over_limit and event is DriverEvent.FAILED:
         message = diagnosis.driver_memory_limit_message(
             message, driver.description.kind == "command", memory_sizes.driver_memory_sizes(cluster, driver)
         )
+    if is_retry_due and not final_notice:
+        _retry_with_backoff(cluster, driver, now, f"it failed on worker {worker.id}: {message}")
+        return
+    cause = event if process.exit_code is None else f"{event}, exit code {to_java_exit_status(process.exit_code)}"
     if is_retry_due:
         message = f"{message}; the job is not retried, because a retry cannot help: {final_notice.removesuffix('.')}"
     _complete_driver(cluster, driver, event, now, message, cause)
@@ -532,8 +569,14 @@ def _should_move_to_other_worker(cluster: ClusterState, driver: Driver, backoff_
 
 
 def _retry_with_backoff(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool = True) -> None:
-    driver.retried, driver.last_exit_code = (driver.retried or 0) + 1, driver.exit_code
-    relaunch(cluster, driver, now, cause, ended=ended, backoff_s=min(2.0**driver.retried, crash_loop.MAX_BACKOFF_S))
+    backoff_s = min(2.0 ** ((driver.retried or 0) + 1), crash_loop.MAX_BACKOFF_S)
+    relaunch(cluster, driver, now, cause, ended=ended, backoff_s=backoff_s, uses_retry=True)
+
+
+def _fail_instead_of_repeating(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool) -> None:
+    """End a driver whose next attempt could repeat its writes. `cause` says why its last attempt ended."""
+    message = writes.format_blocked_message(driver, cause)
+    _complete_driver(cluster, driver, DriverEvent.NOT_REPEATED, now, message, f"{cause}; {DriverEvent.NOT_REPEATED}", ended)
 
 
 def _unregister_driver_applications(cluster: ClusterState, driver: Driver, now: Now, ended: bool) -> None:
@@ -573,7 +616,7 @@ def _complete_driver(
         message += f"; {_explain_why_never_started(cluster, driver)}" if driver.state.is_queued else ""
     if driver.description.forbids_overlapping_attempts or not ended:
         _unregister_driver_applications(cluster, driver, now, ended)
-    failed = event in (DriverEvent.FAILED, DriverEvent.ERROR, DriverEvent.TIMED_OUT) or driver.runs > 1
+    failed = event in (DriverEvent.FAILED, DriverEvent.ERROR, DriverEvent.TIMED_OUT, DriverEvent.NOT_REPEATED) or driver.runs > 1
     if not ended or (failed and not driver.state.is_queued):
         attempts.record_past_attempt(cluster, driver, ended)
     if (
@@ -629,6 +672,8 @@ def _mark_state_unknown(cluster: ClusterState, driver: Driver, now: Now, cause: 
     cluster.transition_driver(driver, DriverEvent.LOST, now, cause)
     if driver.description.disconnect_timeout_s is not None and not driver.doubt:
         other_end = "the job's disconnect timeout expires"
+    elif driver.may_retry and writes.find_repetition_blocker(driver):
+        other_end = f"an operator gives up the attempt; `sparkd explain {driver.id}` lists the choices"
     else:
         effect = "runs the job again unless it was killed" if driver.may_retry else "ends the job"
         other_end = f"an operator runs `sparkd kill --give-up`, which {effect}"
@@ -645,11 +690,19 @@ def relaunch(
     *,
     ended: bool = True,
     backoff_s: float | None = None,
+    uses_retry: bool = False,
 ) -> None:
     """Put a driver back in the queue so that it is launched again. The driver keeps its id, and its attempt number increases.
 
+    A driver whose writes must not be repeated fails instead (see writes.py).
     ended: the current attempt is known not to be running. backoff_s: the delay before the next attempt, if the current one has failed.
     """
+    if event is not DriverEvent.NOT_STARTED and writes.find_repetition_blocker(driver):
+        _fail_instead_of_repeating(cluster, driver, now, cause, ended)
+        return
+    if uses_retry:
+        driver.retried = (driver.retried or 0) + 1
+        driver.last_exit_code = driver.exit_code
     _unregister_driver_applications(cluster, driver, now, ended)
     if event is not DriverEvent.NOT_STARTED:
         attempts.record_past_attempt(cluster, driver, ended)
@@ -686,12 +739,14 @@ def revert_unsent_launch(cluster: ClusterState, worker: Worker, ref: ProcessRef,
     driver = cluster.drivers.get(ref.owner)
     if driver is None or driver.process_ref != ref or driver.worker_id != worker.id:
         return
+    writes.record_unstarted_attempt(driver)
     if driver.kill_requested:
         _complete_driver(cluster, driver, DriverEvent.NEVER_STARTED, now, why, why)
         return
     driver.unstarted += 1
     relaunch(cluster, driver, now, why, DriverEvent.NOT_STARTED)
-    cluster.enqueue_driver(driver, now.boot_s + backoff.backoff_delay_s(driver.unstarted))
+    if driver.state.is_queued:
+        cluster.enqueue_driver(driver, now.boot_s + backoff.backoff_delay_s(driver.unstarted))
 
 
 def reassign_to_new_worker_id(cluster: ClusterState, worker: Worker, processes: tuple[ProcessReport, ...], now: Now) -> None:
@@ -766,13 +821,17 @@ def reconcile_worker_drivers(cluster: ClusterState, worker: Worker, reported: se
             cluster.transition_driver(
                 driver, DriverEvent.LAUNCHED_AGAIN, now, f"worker {worker.id} had not received attempt {driver.attempt} yet"
             )
-            cluster.queue_outgoing_message(_build_launch_command(driver))
+            cluster.queue_outgoing_message(_build_launch_command(cluster, driver))
 
 
-def _build_launch_command(driver: Driver) -> LaunchDriver:
+def _build_launch_command(cluster: ClusterState, driver: Driver) -> LaunchDriver:
     description = driver.description
     if driver.backoff_s and description.supervise:
         description = replace(description, backoff_s=min(2 * driver.backoff_s, crash_loop.MAX_BACKOFF_S))
+    if description.records_writes and driver.writes is not None:
+        description = replace(description, leader_stores_writes=True)
+    if description.needs_lasting_checkpoints:
+        description = replace(description, other_host=writes.find_other_host(cluster, driver.worker_id))
     return LaunchDriver(driver.worker_id, driver.process_ref, description, driver.resources)
 
 
@@ -792,13 +851,14 @@ def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> i
     cluster.assign_driver_to_worker(driver, worker)
     cluster.transition_driver(driver, DriverEvent.ASSIGNED, now, f"attempt {driver.attempt} assigned to {worker.id}")
     driver.launched_ms = now.wall_ms
+    writes.start_record(driver, worker)
     driver.message = ""
     driver.resources = worker.choose_resource_addresses(driver.description.resource_amounts)
     worker.allocate_process_resources(driver.process_ref, *driver.cores_and_memory_mb, driver.resources)
     backoff.mark_as_trial_if_worker_excluded(cluster, worker, driver.process_ref)
     cluster.update_worker_free_capacity(worker)
     cluster.counters["launched_drivers"] += 1
-    cluster.queue_outgoing_message(_build_launch_command(driver))
+    cluster.queue_outgoing_message(_build_launch_command(cluster, driver))
     return cluster.usage.cost_of_rewriting_record("driver", driver.id)
 
 

@@ -9,7 +9,7 @@ import json
 from dataclasses import dataclass, field
 
 from .resources import Addresses
-from .values import ApplicationDescription, DriverDescription, ProcessRef, Record
+from .values import ApplicationDescription, DriverDescription, ProcessRef, Record, StoredWrites
 
 _COMPACT = json.JSONEncoder(separators=(",", ":"), allow_nan=False)
 
@@ -87,12 +87,13 @@ class ReregisterWorker:
 class AckJournal:
     """Acknowledge that the leader has stored a worker's process reports up to number `seq`, so the worker may delete them.
 
-    With `sent_s`, this is instead the echo of a heartbeat, and `seq` is 0.
+    With `sent_s`, this is instead the echo of a heartbeat, and `seq` is 0. The same applies to the confirmation `stored_writes`.
     """
 
     worker_id: str
     seq: int
     sent_s: float | None = None
+    stored_writes: StoredWrites | None = None
 
 
 @dataclass(frozen=True, slots=True)

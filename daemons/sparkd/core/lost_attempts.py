@@ -68,6 +68,8 @@ def _describe_driver_next_step(cluster: ClusterState, driver: Driver) -> str:
     successors = [other.id for other in cluster.exclusive_name_holders(driver) if other.number > driver.number]
     if successors:
         return f"The waiting driver {successors[-1]} replaces it"
+    if driver.state is DriverState.FAILED and driver.message:
+        return f"The driver is FAILED, and does not run again: {driver.message}"
     if driver.state.is_final:
         return f"The driver is {driver.state}, and does not run again"
     if driver.state is DriverState.RELAUNCHING:

@@ -276,14 +276,17 @@ class _Api:
         return json_response(found)
 
     async def kill_driver(self, request: web.Request) -> web.Response:
-        body = await self._read_json_body(request, {"give_up", "lost_attempts"}, optional=True)
+        body = await self._read_json_body(request, {"give_up", "lost_attempts", "repeat_writes"}, optional=True)
         for name, value in body.items():
             if not isinstance(value, bool):
                 raise BadBody(400, f"{name}: must be true or false")
         give_up = bool(body.get("give_up"))
+        repeat_writes = bool(body.get("repeat_writes"))
+        if repeat_writes and not give_up:
+            raise BadBody(400, "repeat_writes requires give_up")
         driver_id = request.match_info["id"]
         if not body.get("lost_attempts"):
-            answer = await scope.kill_driver(self.daemon, request, driver_id, give_up)
+            answer = await scope.kill_driver(self.daemon, request, driver_id, give_up, repeat_writes)
         elif give_up:
             raise BadBody(400, "give_up and lost_attempts cannot be used together, because give_up also kills a running attempt")
         else:

@@ -59,9 +59,12 @@ def add_submitter_and_owner(
     return replace(description, submitted_by=name, owner=submission_owner(daemon, request))
 
 
-async def kill_driver(daemon: MasterInterface, request: web.Request, driver_id: str, give_up: bool = False) -> Answer:
+async def kill_driver(
+    daemon: MasterInterface, request: web.Request, driver_id: str, give_up: bool = False, repeat_writes: bool = False
+) -> Answer:
     """Kill a driver if the client may do so. Raises NotAlive and NotDurable."""
-    return _kill_rejection_if_unauthorized(daemon, request, "Driver", driver_id) or await daemon.kill_driver(driver_id, give_up)
+    rejection = _kill_rejection_if_unauthorized(daemon, request, "Driver", driver_id)
+    return rejection or await daemon.kill_driver(driver_id, give_up, repeat_writes)
 
 
 async def give_up_lost_attempts(daemon: MasterInterface, request: web.Request, driver_id: str) -> Answer:

@@ -21,7 +21,7 @@ from pathlib import Path
 
 from ..core import codec
 from ..core.resources import Addresses, have_common_address
-from ..core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs
+from ..core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs, StoredWrites, Writes
 from ..settings import WorkerSettings
 from ..util.clock import unix_time_ms
 from . import restart_policy as ends
@@ -29,7 +29,7 @@ from . import survivors
 from .active_process import ActiveProcess, TerminationRequested
 from .contact import Contact
 from .control_dir import list_archived_control_dirs
-from .disk import released_shuffles, scratch, shuffle_files, staged_files_sweep, temporary
+from .disk import job_dirs, released_shuffles, scratch, shuffle_files, staged_files_sweep, temporary
 from .files import Layout, encode_directory_name, format_write_error, read_json
 from .host_health import HostHealth
 from .journal import Journal, JournaledProcess
@@ -54,6 +54,7 @@ from .runs import (
 )
 from .sampling import Sampler
 from .supervise import DISCONNECTED, LONG_RUN_S, NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart
+from .write_records import WriteRecord
 
 log = logging.getLogger(__name__)
 
@@ -105,6 +106,7 @@ class Pool:
         self._finished_apps: set[str] = set()  # Ids of finished applications that still have executors on this worker.
         self.unfinished_apps: set[str] = set()  # Ids of the applications whose scratch directories this worker still keeps.
         self._cleaning: set[ProcessRef] = set()  # Terminated processes whose own task is deleting their files.
+        self._write_records: dict[ProcessRef, WriteRecord] = {}  # The active drivers that may record their writes.
 
     # Commands from the leader
 
@@ -214,6 +216,12 @@ class Pool:
     def renew_disconnect_timeouts(self, sent_s: float) -> None:
         """Restart the disconnect timeouts, because the leader has echoed the heartbeat that was sent at `sent_s`."""
         self.contact.record_heartbeat_echo(sent_s, [ref for ref, process in self.active.items() if process.needs_heartbeat_echo])
+
+    async def release_stored_writes(self, stored: StoredWrites) -> None:
+        """Let a waiting driver begin the writes whose record the leader has stored."""
+        record = self._write_records.get(stored.ref)
+        if record is not None:
+            await record.create_markers(stored.writes)
 
     # Queries
 
@@ -424,6 +432,8 @@ class Pool:
         tasks += [process.recording_kill for process in self.active.values() if process.recording_kill is not None]
         for task in tasks:
             task.cancel()
+        for record in self._write_records.values():
+            record.stop_watching()
         if tasks:
             await asyncio.wait(tasks)
         for process in self.active.values():
@@ -465,7 +475,29 @@ class Pool:
     def _start_process_task(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
         """Add a process to `active`, and run `work` for it in a new task. That task removes the process when it has terminated."""
         self.active[process.ref] = process
+        self._open_write_record(process)
         process.task = asyncio.create_task(self._run_and_kill_process_on_error(process, work), name=f"process {process.ref}")
+
+    def _open_write_record(self, process: ActiveProcess) -> None:
+        """Track the writes of a driver that records them. Without its description, any driver may do so."""
+        description = process.description
+        if not (process.is_description_lost or (description is not None and description.records_writes)):
+            return
+        logs = self.layout.process_work_dir(process.ref.owner, process.ref.number)
+        record = WriteRecord(process, logs / job_dirs.WORK if self.settings.separate_users else logs, logs)
+        self._write_records[process.ref] = record
+        if description is None or description.waits_for_stored_writes:
+            record.start_watching(self.on_report)
+
+    async def _close_write_record(self, process: ActiveProcess) -> Writes | None:
+        """Return the writes for a process's final report, or None if they are unknown or were not recorded."""
+        record = self._write_records.pop(process.ref, None)
+        if record is None:
+            return None
+        record.stop_watching()
+        writes = await record.read_final_writes()
+        never_started = process.run is None and has_launch_or_spec_file(self.layout.attempt_control_dir(process.ref))
+        return Writes() if writes is None and never_started else writes
 
     async def _run_and_kill_process_on_error(self, process: ActiveProcess, work: Callable[[ActiveProcess], Awaitable[None]]) -> None:
         """Run the task of a process. After an unexpected error, kill the process and report it as failed."""
@@ -781,12 +813,13 @@ class Pool:
     async def _report_final_state_and_clean_up(
         self, process: ActiveProcess, state: str, message: str, code: int | None = None, ended_ms: int = 0
     ) -> None:
+        writes = await self._close_write_record(process)
         sample = self.sampler.usage.get(process.ref)
         usage = sample.without_live_measurements() if sample else None
         report = dataclasses.replace(
             process.report, state=state, message=message[:4000], exit_code=code, ended_ms=ended_ms or unix_time_ms(), seq=0, usage=usage
         )
-        report = dataclasses.replace(report, backoff_s=None, evicted=(state == "RELAUNCHING" and bool(process.stop)) or None)
+        report = dataclasses.replace(report, writes=writes, backoff_s=None, evicted=(state == "RELAUNCHING" and bool(process.stop)) or None)
         log.info("event=over process=%s state=%s run=%d exit_code=%s why=%r", report.ref, state, report.runs, code, message[:500])
         process.report = report  # A leader that queries the process during the journal write must already see the final state.
         try:

@@ -24,7 +24,7 @@ from ..rpc.spark import codec
 from ..rpc.spark.messages import AppDescription, MessageError
 from ..rpc.suid.lines import SparkVersions
 from ..settings import WorkerSettings
-from . import job_files, survivors
+from . import job_files, survivors, write_records
 from .active_process import ActiveProcess
 from .disk import job_dirs, scratch, staged_files_sweep, temporary, working_files
 from .files import Layout, format_write_error, write_private_json
@@ -65,10 +65,14 @@ class Preparer:
                 f"{SEPARATE_USERS} is {str(settings.separate_users).lower()} on this worker, but the launch has "
                 f"{'an' if process.run_as else 'no'} owner; set the same value on all masters and workers"
             )
+        if process.description is not None and process.description.kind != "command" and process.description.may_be_repeated_unchecked:
+            raise HostLaunchError(launch.UNCHECKED_REPETITION)
         try:
             if process.adopted and process.ref.kind == "driver":
                 await run_in_dedicated_thread(staged_files_sweep.delete_unstarted_driver_files, self.layout, process.ref, settings.launcher)
             directory = await asyncio.to_thread(self._create_process_directories, process, logs)
+            if process.description is not None and process.description.records_writes:
+                await asyncio.to_thread(write_records.create_record, directory, self.layout.root)
             if process.description is not None and process.description.outputs:
                 await asyncio.to_thread(working_files.record_unfetched_outputs, logs, process.description.outputs)
             # The defaults are read first, so that the next restart detects a change during this preparation.
@@ -170,7 +174,8 @@ class Preparer:
             self.layout.attempt_control_dir(process.ref), directory, self.homes.home_for_version(description.spark_line)
         )
         real_directory = await asyncio.to_thread(os.path.realpath, directory)  # A JVM's working directory has no symbolic links either.
-        place = dataclasses.replace(place, driver_dir=real_directory, started_ms=process.report.started_ms)
+        real_logs = await asyncio.to_thread(os.path.realpath, self.layout.process_work_dir(process.ref.owner, process.ref.number))
+        place = dataclasses.replace(place, driver_dir=real_directory, log_dir=real_logs)
         if description.inherits_cluster_defaults:
             description = await asyncio.to_thread(host_defaults.add_host_defaults_to_driver, description, place)
         on_missing = functools.partial(self.on_missing_uploads, process)

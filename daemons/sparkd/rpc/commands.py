@@ -18,7 +18,7 @@ def to_worker_message(effect: Command, epoch: Epoch, run_as: RunAs | None = None
         case fx.AcceptWorker():
             return msg.Accepted(epoch, effect.drop, effect.acknowledged)
         case fx.AckJournal():
-            return msg.Ack(epoch, effect.seq, effect.sent_s)
+            return msg.Ack(epoch, effect.seq, effect.sent_s, effect.stored_writes)
         case fx.LaunchDriver():
             return msg.LaunchDriver(epoch, effect.ref, effect.description, effect.resources, run_as)
         case fx.LaunchExecutor():

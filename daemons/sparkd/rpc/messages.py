@@ -14,7 +14,18 @@ from typing import ClassVar
 
 from ..coordination.api import MasterAddress
 from ..core import codec
-from ..core.values import ApplicationDescription, DriverDescription, Epoch, Json, ProcessRef, ProcessReport, RunAs, Usage, WorkerInfo
+from ..core.values import (
+    ApplicationDescription,
+    DriverDescription,
+    Epoch,
+    Json,
+    ProcessRef,
+    ProcessReport,
+    RunAs,
+    StoredWrites,
+    Usage,
+    WorkerInfo,
+)
 
 # Worker to master
 
@@ -156,13 +167,14 @@ class End:
 class Ack:
     """Confirms that the master has stored the worker's Journal entries up to number `seq`, so the worker can delete them.
 
-    With `sent_s`, this is instead the echo of a Heartbeat, and `seq` is 0.
+    With `sent_s`, this is instead the echo of a Heartbeat, and `seq` is 0. The same applies to the confirmation `stored_writes`.
     """
 
     t: ClassVar[str] = "ack"
     epoch: Epoch
     seq: int
     sent_s: float | None = None
+    stored_writes: StoredWrites | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -152,9 +152,9 @@ class FakeMaster:
         self.submitted.append((description, request_id))
         return self.handle(SubmitDriver(0, description, request_id))
 
-    async def kill_driver(self, driver_id: str, give_up: bool = False) -> Answer:
+    async def kill_driver(self, driver_id: str, give_up: bool = False, repeat_writes: bool = False) -> Answer:
         self._lead()
-        return self.handle(KillDriver(0, driver_id, give_up))
+        return self.handle(KillDriver(0, driver_id, give_up, repeat_writes=repeat_writes))
 
     async def kill_all(self) -> Answer:
         self._lead()

@@ -251,8 +251,8 @@ class FakeMaster(http_fakes.FakeMaster):
     async def wait_for_change(self, since: int, timeout_s: float) -> int:
         return await self.harness.changed(since, timeout_s)
 
-    async def kill_driver(self, driver_id: str, give_up: bool = False) -> Answer:
-        return self._do("driver", driver_id, events.KillDriver(1, driver_id, give_up))
+    async def kill_driver(self, driver_id: str, give_up: bool = False, repeat_writes: bool = False) -> Answer:
+        return self._do("driver", driver_id, events.KillDriver(1, driver_id, give_up, repeat_writes=repeat_writes))
 
     async def kill_application(self, app_id: str) -> Answer:
         self.killed.append(("app", app_id))

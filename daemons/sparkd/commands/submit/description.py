@@ -10,6 +10,7 @@ from ...client.job_versions import JobVersions
 from ...client.submit_defaults import Properties
 from ...config.values import parse_memory_mb
 from ...core.scheduling.queues import QUEUE_PROPERTY
+from ...core.values import REPEAT_WRITES_PROPERTY
 from ...shared import native_engine
 from ...shared.secret_keys import strip_url_secrets
 from ..common import UsageError, print_stderr_if_open
@@ -87,10 +88,19 @@ def _set_properties_from_options(options: SubmitOptions, properties: Properties)
         properties.override_properties({QUEUE_PROPERTY: options.queue}, "--queue")
     if options.native:
         properties.override_properties({native_engine.PROPERTY: "true"}, "--native")
+    if options.repeat_writes:
+        _reject_conflicting_repeat_writes(options)
+        properties.override_properties({REPEAT_WRITES_PROPERTY: "false"}, "--repeat-writes")
     for option, value in options.property_options.items():
         if options.driver_kind == "command":
             raise UsageError(f"{option.flag} requires --jar or --py; a command does not read Spark properties")
         properties.override_properties({option.key: value}, option.flag)
+
+
+def _reject_conflicting_repeat_writes(options: SubmitOptions) -> None:
+    value = dict(map(_parse_conf_option, options.conf)).get(REPEAT_WRITES_PROPERTY, "false")
+    if value.strip().lower() != "false":
+        raise UsageError(f"--repeat-writes sets {REPEAT_WRITES_PROPERTY}=false, but --conf sets it to {value!r}; remove one of the options")
 
 
 def _set_driver_name_and_size(options: SubmitOptions, properties: Properties) -> None:

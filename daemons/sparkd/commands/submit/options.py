@@ -84,6 +84,7 @@ class SubmitOptions:
     cores: int | None
     memory: str | None
     supervise: bool
+    repeat_writes: bool
     env: Sequence[str]
     env_file: Sequence[str]
     #: The fields of job_options.TYPES that the user has set.

@@ -194,7 +194,7 @@ def _add_result_options(parser: argparse.ArgumentParser) -> None:
 
 
 def _add_stream_and_schedule_options(parser: argparse.ArgumentParser) -> None:
-    """Add --supervise, and an option for each field in job_options.TYPES. A field defaults to None, so that it is sent only if used."""
+    """Add the options that control restarts. A field of job_options.TYPES defaults to None, so that it is sent only if used."""
     add = parser.add_argument_group("streams and scheduled jobs").add_argument
     about = (
         'create or update the schedule --name, which starts the job at the times of this cron expression, such as "0 2 * * *"; '
@@ -206,6 +206,11 @@ def _add_stream_and_schedule_options(parser: argparse.ArgumentParser) -> None:
     add("--supervise", action="store_true", help="restart the driver if it fails or its worker is lost; attempts can overlap (see below)")
     about = "retry a failed driver up to N times; attempts never overlap. Unless N is 0, a drain or a worker's shutdown also repeats it"
     add("--retries", type=integer_argument_type(0, job_options.MAX_RETRIES), metavar="N", help=about)
+    about = (
+        "declare that the program handles its own restart. Without this option, a job is not repeated after it has begun a write "
+        "that is not idempotent, such as an append"
+    )
+    add("--repeat-writes", action="store_true", help=about)
     about = "fail if another driver with this name may still be running. All users share the names, except with separate users"
     add("--exclusive", metavar="NAME", help=about)
     add("--replace", action="store_true", default=None, help="with --exclusive: stop that driver gracefully, and then start this one")

@@ -387,7 +387,7 @@ def _explain_worker(cluster: ClusterState, worker: Worker, now: Now) -> list[str
         if waiting:
             sentences.append(
                 f"These drivers stay UNKNOWN until it reconnects or a disconnect timeout expires: {', '.join(waiting[:20])}. "
-                "`sparkd kill --give-up` ends such a job at once, or runs it again if a retry remains."
+                "`sparkd kill --give-up` ends such a job at once, or runs it again if a retry remains and its writes may be repeated."
             )
     if worker.exclusion_reason:
         sentences.append(f"It is excluded from scheduling: {worker.exclusion_reason}.")

@@ -19,7 +19,7 @@ from urllib.parse import quote, urlsplit
 
 from aiohttp import web
 
-from ...core import diagnosis, executor_failures, expected_workers, job_options, measurements
+from ...core import diagnosis, executor_failures, expected_workers, job_options, measurements, writes
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
@@ -450,7 +450,9 @@ class MasterPages:
         )
         shows_settings = _may_read_arguments(request, driver)
         return {
-            "options": job_options.submitted_options(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
+            "options": job_options.submitted_options(driver.description) | {"retried": driver.retried or 0},
+            "retries_after_give_up": driver.may_retry and not driver.state.is_final,
+            "repetition_blocker": writes.find_repetition_blocker(driver),
             "stderr": self.stderr.get_cached_stderr(driver),
             "cause_is_known": driver.timed_out or bool(self._failure_causes(cluster, driver, applications)),
             "attempts": attempt_rows(driver),
@@ -460,13 +462,13 @@ class MasterPages:
         }
 
     async def kill_driver(self, request: web.Request) -> web.Response:
-        """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true is a sparkd extension."""
+        """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true and repeatWrites=true are sparkd extensions."""
         kill = partial(self._handle_kill_form, "driverId", partial(scope.kill_driver, self.daemon, request))
         return await self.handle_form_if_allowed(kill, partial(_job_page_path, "/driver/?driverId="), request)
 
     async def kill_application(self, request: web.Request) -> web.Response:
         """Handle POST /app/kill/ with the fields id and terminate."""
-        kill = partial(self._handle_kill_form, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        kill = partial(self._handle_kill_form, "appId", lambda app_id, *_: scope.kill_application(self.daemon, request, app_id))
         return await self.handle_form_if_allowed(kill, partial(_job_page_path, "/app/?appId="), request)
 
     async def _csrf_or_dns_rebinding_error(self, request: web.Request) -> str | None:
@@ -512,14 +514,16 @@ class MasterPages:
             )
 
     async def _handle_kill_form(
-        self, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]], request: web.Request, form: Form
+        self, parameter: str, kill: Callable[[str, bool, bool], Awaitable[Answer]], request: web.Request, form: Form
     ) -> web.Response:
         wanted = form.get("id", [""])[0]
         if not wanted or form.get("terminate", [""])[0] != "true":
             return self.render_message_page(
                 request, HTTPStatus.BAD_REQUEST, "Invalid request", "The form needs the fields id and terminate=true. No action was taken."
             )
-        answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
+        give_up = form.get("giveUp", [""])[0] == "true"
+        repeat_writes = form.get("repeatWrites", [""])[0] == "true"
+        answer = await kill(wanted, give_up, repeat_writes)
         if not answer.ok:
             return self.render_message_page(request, HTTPStatus.CONFLICT, "Kill failed", answer.message)
         raise web.HTTPSeeOther(f"{'../' if request.path.endswith('/') else './'}?{parameter}={quote(wanted, safe='')}")

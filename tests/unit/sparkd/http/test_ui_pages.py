@@ -348,7 +348,7 @@ def test_failed_kill_shows_the_reason() -> None:
     assert "Current state is not alive: STANDBY" in text
 
     class Full(FakeMaster):
-        async def kill_driver(self, driver_id: str, give_up: bool = False) -> Answer:
+        async def kill_driver(self, driver_id: str, give_up: bool = False, repeat_writes: bool = False) -> Answer:
             raise NotDurable("The disk is full.")
 
     status, text, _ = post(Full(harness), "/driver/kill/", {"id": "none", "terminate": "true"})

@@ -37,9 +37,12 @@ def test_a_driver_gets_the_workers_jar_instead_of_the_submitters(on_worker, subm
     assert plan.environment[writes_jar.VARIABLE].split(":") == [*expected, writes_jar.PATH]
 
 
-REPEATABLE = {"SPARKD_REPEATABLE": "1", "SPARKD_ATTEMPT_STARTED_MS": "1234"}
-RUNS_AGAIN = {"SPARKD_RUNS_AGAIN": "1"}
-PATHS = {"SPARKD_DRIVER_DIR": "/work/d/1", "SPARKD_NOTICES_FILE": "/work/d/1/.sparkd-notices"}
+RECORDS = {"SPARKD_WRITES_FILE": "/d/1/work/.sparkd-writes"}
+WAITS = {"SPARKD_WRITES_STORED": "/d/1/.sparkd-stored", "SPARKD_WRITES_WAIT_S": "60"}
+REJECTED = {"SPARKD_WRITES_REJECTED": launch.UNCHECKED_REPETITION}
+RUNS_AGAIN = {"SPARKD_RUNS_AGAIN": "1", "SPARKD_OTHER_HOST": "w2"}
+PATHS = {"SPARKD_DRIVER_DIR": "/d/1/work", "SPARKD_NOTICES_FILE": "/d/1/work/.sparkd-notices"}
+SCHEDULED = {"exclusive": "nightly", "environment": {"SPARKD_SCHEDULE": "nightly"}}
 
 
 @pytest.mark.parametrize(
@@ -47,20 +50,25 @@ PATHS = {"SPARKD_DRIVER_DIR": "/work/d/1", "SPARKD_NOTICES_FILE": "/work/d/1/.sp
     [
         ({}, {}),
         ({"retries": 0}, {}),
-        ({"retries": 2}, REPEATABLE | RUNS_AGAIN),
-        ({"retries": 2, "outputs": ("out",)}, REPEATABLE),
-        ({"disconnect_timeout_s": 60}, REPEATABLE | RUNS_AGAIN),
+        ({"retries": 2}, RECORDS | RUNS_AGAIN),
+        ({"retries": 2, "other_host": ""}, RECORDS | {"SPARKD_RUNS_AGAIN": "1"}),
+        ({"retries": 2, "outputs": ("out",)}, RECORDS),
+        ({"retries": 2, "leader_stores_writes": None}, RECORDS | REJECTED | RUNS_AGAIN),
+        ({"retries": 2, "leader_stores_writes": None, "properties": {"spark.ha.skipRepeatedAppends": "False"}}, RUNS_AGAIN),
+        ({"disconnect_timeout_s": 59.5}, RECORDS | WAITS | RUNS_AGAIN),
         ({"disconnect_timeout_s": 60, "timeout_s": 30}, {}),
         ({"supervise": True, "disconnect_timeout_s": 60}, RUNS_AGAIN),
         ({"exclusive": "nightly"}, {}),
-        ({"exclusive": "nightly", "environment": {"SPARKD_SCHEDULE": "nightly"}}, RUNS_AGAIN),
+        (SCHEDULED, RECORDS | RUNS_AGAIN),
+        (SCHEDULED | {"leader_stores_writes": None}, RECORDS | RUNS_AGAIN),
         ({"environment": {"SPARKD_SCHEDULE": "nightly"}}, {}),
     ],
 )
 def test_only_the_job_options_determine_the_variables_of_an_attempt(options, expected):
-    submitted = dict.fromkeys(REPEATABLE | RUNS_AGAIN | PATHS, "submitted")
+    submitted = dict.fromkeys(RECORDS | WAITS | REJECTED | RUNS_AGAIN | PATHS, "submitted")
+    options = {"leader_stores_writes": True, "other_host": "w2"} | options
     description = DriverDescription("command", argv=("true",), **options | {"environment": submitted | options.get("environment", {})})
-    context = launch.LaunchContext("w1", driver_dir="/work/d/1", started_ms=1234)
+    context = launch.LaunchContext("w1", driver_dir="/d/1/work", log_dir="/d/1")
     environment = launch.build_driver_launch(ProcessRef("driver", "d", 1), description, context, "").environment
     assert {name: value for name, value in environment.items() if name in submitted} == expected | PATHS
 

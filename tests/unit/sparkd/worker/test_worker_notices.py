@@ -11,7 +11,6 @@ from worker_harness import Master, command, settings, shell, until, working
 from sparkd.core.values import Notices
 from sparkd.processes import job_files, notices, sampling
 from sparkd.rpc import messages as wire
-from sparkd.util.clock import unix_time_ms
 
 
 @pytest.mark.parametrize(
@@ -90,15 +89,13 @@ async def test_notices_arrive_in_heartbeats_and_outlive_their_file(tmp_path: Pat
 async def test_a_driver_that_exits_before_a_sample_reports_its_notices(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sampling, "SAMPLE_S", 3600.0)
     master = await Master().start()
-    script = 'printf "warning %s\\n" "$SPARKD_DRIVER_DIR" $SPARKD_ATTEMPT_STARTED_MS >>"$SPARKD_NOTICES_FILE"; touch result; exit 1'
-    before_ms = unix_time_ms()
+    script = 'printf "warning %s\\n" "$SPARKD_DRIVER_DIR" >>"$SPARKD_NOTICES_FILE"; touch result; exit 1'
     async with working(settings(tmp_path / "work", master.port)):
         await master.registered()
         master.launch(command("/bin/sh", "-c", script, retries=1))
         report = await master.report("FAILED")
     await master.stop()
     assert report.usage is not None and report.usage.notices is not None
-    directory, started_ms = report.usage.notices.texts
-    assert before_ms <= int(started_ms) <= report.ended_ms
+    [directory] = report.usage.notices.texts
     assert Path(directory) == (tmp_path / "work/driver-1/1").resolve()
     assert job_files.list_all_changes(Path(directory)) == (["result"], [])
