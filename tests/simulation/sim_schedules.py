@@ -1,8 +1,8 @@
-"""Two schedules and a backfill beside the usual random jobs and faults. The leader often dies just after it has stored a run."""
+"""Two schedules and two backfills beside the usual random jobs and faults. The leader often dies just after it has stored a run."""
 
 from __future__ import annotations
 
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from unittest import mock
@@ -14,8 +14,9 @@ from sim_scenario import Scenario
 from sparkd.coordination import records
 from sparkd.core.effects import Answer
 from sparkd.core.schedule_records import Schedule
+from sparkd.errors import ScheduleError
 from sparkd.master import schedule_runner
-from sparkd.schedules import backfills, history, rules
+from sparkd.schedules import backfills, history, rules, written_dates
 
 #: The schedules' clock runs this many times faster than the simulation, so that an occurrence is due every 3 s.
 SPEED = 20
@@ -25,6 +26,8 @@ LEADER_DEATHS = 0.3
 #: Five occurrences before the start of the simulation, which a client queues for the schedule "short".
 BACKFILL = backfills.Request("backfill", "2001-01-01T00:01..2001-01-01T00:05", queue=True)
 BACKFILL_TIMES = [978307260 + 60 * number for number in range(5)]
+#: Each run counts as having written, so the leader must reject or skip all runs of this later request.
+REPETITION = backfills.Request("repetition", "2001-01-01T00:04..2001-01-01T00:05", queue=True)
 
 
 class Schedules(Scenario):
@@ -48,6 +51,7 @@ class Schedules(Scenario):
             }
             stack.enter_context(mock.patch.multiple(schedule_runner, CHECK_S=0.25, RETRY_S=1.0, **clocks))
             stack.enter_context(mock.patch.object(history, "RECENT_RESULTS", 10**6))
+            stack.enter_context(mock.patch.object(written_dates, "_find_written_target", lambda driver: "orders"))
             return super().run()
 
     def _live(self):
@@ -63,7 +67,14 @@ class Schedules(Scenario):
 
     def _backfill(self, name):
         if name == "short":
-            self._insist(lambda master: master.schedules.request_manual_runs(name, BACKFILL), lambda: self.sim.counts.update(["backfill"]))
+            self._insist(lambda master: master.schedules.request_manual_runs(name, BACKFILL), self._repeat_backfill)
+
+    def _repeat_backfill(self):
+        async def request(master):
+            with suppress(ScheduleError):
+                await master.schedules.request_manual_runs("short", REPETITION)
+
+        self._insist(request, lambda: self.sim.counts.update(["backfill"]))
 
     def _insist(self, request, done):
         """Repeat a request until a leader acknowledges it."""

@@ -24,7 +24,15 @@ EPILOG = """examples:
 The leader queues the runs that cannot start now, and starts them in order. `cancel` removes these runs from the queue.
 A pause, a cancellation or a deletion does not stop an active run; use `sparkd kill` for that. `resume` starts no omitted occurrence."""
 #: The action to which each option applies.
-_OPTION_ACTIONS = {"for": "run", "failed": "run", "follow": "run", "wait": "run", "request": "cancel", "rewind": "resume"}
+_OPTION_ACTIONS = {
+    "for": "run",
+    "failed": "run",
+    "repeat-writes": "run",
+    "follow": "run",
+    "wait": "run",
+    "request": "cancel",
+    "rewind": "resume",
+}
 
 
 def run(argv: list[str]) -> int:
@@ -62,6 +70,11 @@ def _parse_arguments(argv: list[str]) -> argparse.Namespace:
     options.add_argument("--for", metavar="TIME", help=about)
     about = "run: select only the times whose newest run failed or was missed; without --for, all of them"
     options.add_argument("--failed", action="store_true", help=about)
+    about = (
+        "run: also repeat the times whose earlier runs may have appended rows; pass it only if the job is now idempotent or handles its "
+        "own restart, or if you have removed those rows"
+    )
+    options.add_argument("--repeat-writes", action="store_true", help=about)
     waiting = options.add_mutually_exclusive_group()
     about = "run: print a single run's output and exit with its exit code; SIGINT or SIGTERM cancels or kills the run"
     waiting.add_argument("--follow", action="store_true", help=about)
@@ -86,7 +99,7 @@ def _validate_arguments(args: argparse.Namespace) -> None:
     if why := validate_schedule_name(args.name):
         raise UsageError(why)
     for option, action in _OPTION_ACTIONS.items():
-        value = getattr(args, option)
+        value = getattr(args, option.replace("-", "_"))
         if value not in (None, False) and args.action != action:
             raise UsageError(f"--{option} applies only to `sparkd schedule {action}`")
         if value == "":  # An empty shell variable must not select the default.

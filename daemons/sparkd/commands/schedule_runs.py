@@ -45,9 +45,9 @@ def _request_runs(client: Client, args: argparse.Namespace, request_id: str) -> 
     """Send the request, and report what the leader has started or queued."""
     send = partial(client.run_schedule, args.name, request_id, getattr(args, "for") or "")
     try:
-        accepted = send(queue=True, failed=args.failed, arguments=args.arguments)
+        accepted = send(queue=True, failed=args.failed, arguments=args.arguments, repeat_writes=args.repeat_writes)
     except Unsupported:
-        if _selects_several_runs(args) or args.arguments or args.wait:
+        if _selects_several_runs(args) or args.arguments or args.wait or args.repeat_writes:
             raise
         accepted = send()  # A leader of 0.7.0 has no queue, but can start a single run.
     client.disable_leader_timeout()
@@ -68,6 +68,11 @@ def _request_runs(client: Client, args: argparse.Namespace, request_id: str) -> 
 def _select_requested_runs(row: Row, accepted: Row) -> list[Row]:
     """Return the runs of a request that a schedule's history lists, oldest first."""
     return [run for run in reversed(row["runs"]) if run.get("request") == accepted["request"]]
+
+
+def _find_skipped_runs(row: Row, accepted: Row) -> Row | None:
+    """Return the queued runs of a request that the leader has skipped, or None. A leader of 0.8.0 skips none."""
+    return next((runs for runs in row.get("skipped", ()) if runs["request"] == accepted["request"]), None)
 
 
 def _has_queued_runs(row: Row, accepted: Row) -> bool:
@@ -91,6 +96,9 @@ def _start_single_run(args: argparse.Namespace, request_id: str, client: Client,
             return str(runs[0]["driver_id"])
         if is_cancelled:
             raise Cancelled("the queued run was cancelled")
+        skipped = _find_skipped_runs(row, accepted)
+        if skipped:
+            raise ClientError(f"The run did not start: {skipped['message']}.")
         if not _has_queued_runs(row, accepted):
             raise ClientError(f"The run for {accepted['scheduled_time']} was cancelled before it started.")
         if row["reason"] not in ("", reason):
@@ -124,8 +132,13 @@ def _wait_for_runs(client: Client, args: argparse.Namespace, accepted: Row) -> i
     succeeded = sum(run["state"] == "FINISHED" for run in ended.values())
     if succeeded == accepted["count"]:
         return 0
-    if len(ended) < accepted["count"]:
-        missing = format_run_count(accepted["count"] - len(ended))
+    missing_count = accepted["count"] - len(ended)
+    skipped = _find_skipped_runs(row, accepted)
+    if skipped:
+        print_stderr_if_open(f"sparkd schedule: {skipped['message']}")
+        missing_count -= skipped["count"]
+    if missing_count > 0:
+        missing = format_run_count(missing_count)
         print_stderr_if_open(
             f"sparkd schedule: There is no result for {missing}, which may have been cancelled or dropped from the history."
         )

@@ -39,6 +39,7 @@ class Result:
     first_s: the first of several missed occurrences. `scheduled_s` is then the last.
     request: the id of the `sparkd schedule run` that started a manual run. version: the code that ran (see schedules/submission.py).
     duration_ms: the time from the driver's submission to its end.
+    wrote: whether this run or an earlier run of its date has begun an unrepeatable write (see schedules/written_dates.py).
     """
 
     scheduled_s: int
@@ -52,6 +53,7 @@ class Result:
     duration_ms: int | None = None
     driver_memory: Peak | None = None
     executor_memory: Peak | None = None
+    wrote: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +62,7 @@ class Backfill:
 
     times_s: the scheduled times that have no driver yet, in order. started: the number of runs that have a driver.
     arguments: appended to the job's arguments.
+    repeats_writes: whether the request has --repeat-writes, or None if no leader has checked the times for earlier writes.
     """
 
     id: str
@@ -68,6 +71,34 @@ class Backfill:
     started: int = 0
     arguments: tuple[str, ...] = ()
     submitted_by: str = ""
+    repeats_writes: bool | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class SkippedRuns:
+    """The queued runs of one request that did not start, because their dates were written. `request` is "" for an occurrence."""
+
+    request: str
+    count: int
+    first_s: int
+    last_s: int
+    skipped_ms: int
+
+
+@dataclass(frozen=True, slots=True)
+class WriteHistory:
+    """What a schedule knows about the unrepeatable writes of its runs, apart from its results (see schedules/written_dates.py).
+
+    has_written: True after any run has written. Until then, it is False after a run has succeeded without a write, and otherwise None.
+    target: the target of the newest run that has written. first_occurrence_s: the time of the first occurrence that started.
+    dropped_s: ranges that include the time of each dropped result that may have written.
+    """
+
+    has_written: bool | None = None
+    target: str = ""
+    first_occurrence_s: int | None = None
+    dropped_s: tuple[tuple[int, int], ...] = ()
+    skipped: tuple[SkippedRuns, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,6 +137,7 @@ class Schedule:
     forgotten_s: int | None = None
     notify: str = ""
     outbox: tuple[Result, ...] = ()
+    writes: WriteHistory = WriteHistory()
 
     @property
     def record_id(self) -> str:

@@ -204,7 +204,8 @@ class ScheduleRoutes:
 
     async def request_runs(self, request: web.Request) -> web.Response:
         """Start or queue runs."""
-        runs = _parse_run_request(await self._read_body(request, {"for", "request_id", "queue", "failed", "arguments"}, True))
+        fields = {"for", "request_id", "queue", "failed", "arguments", "repeat_writes"}
+        runs = _parse_run_request(await self._read_body(request, fields, True))
         return json_response(dataclasses.asdict(await self._actions.request_runs(request, runs)))
 
     async def cancel_queued_runs(self, request: web.Request) -> web.Response:
@@ -225,6 +226,7 @@ def _parse_run_request(body: Mapping[str, Json]) -> backfills.Request:
         failed=_parse_bool_field(body, "failed"),
         queue=_parse_bool_field(body, "queue"),
         arguments=parse_string_list(body.get("arguments", []), "arguments"),
+        repeats_writes=_parse_bool_field(body, "repeat_writes"),
     )
     if runs.can_select_multiple_runs and not runs.queue:
         raise BadBody(400, "queue: must be true for a range and for the failed runs")

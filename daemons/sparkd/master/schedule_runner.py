@@ -58,6 +58,7 @@ class SchedulesMaster(Protocol):
     def masters(self) -> Sequence[MasterAddress]: ...
     def cluster(self) -> Cluster | None: ...
     def post_event(self, event: ev.Event) -> None: ...
+    def job_defaults(self) -> Mapping[str, str] | None: ...
     def check_submission(self, description: DriverDescription) -> Answer: ...
     def strip_submission_secrets(self, description: DriverDescription) -> tuple[DriverDescription, str]: ...
     async def submit(self, description: DriverDescription, request_id: str = "") -> Answer: ...
@@ -91,7 +92,14 @@ class Schedules:
             unix_time_ms(),
             master.owners.current_users().users if master.owners else None,
             master.notifications.last_errors_by_destination(),
+            self._load_job_defaults(),
         )
+
+    def _load_job_defaults(self) -> Mapping[str, str]:
+        try:
+            return self._master.job_defaults() or {}
+        except FileProblem:  # The leader then rejects each Spark driver with this error.
+            return {}
 
     def _schedule_with_latest_run_states(self, name: str, context: Context) -> Schedule:
         if name not in context.cluster.schedules:
@@ -177,7 +185,7 @@ class Schedules:
         return owners is not None and schedule.owner != SHARED_USER and schedule.owner in owners.current_users().removed
 
     async def _submit_run(self, schedule: Schedule, run: PlannedRun, context: Context) -> _Delay | None:
-        """Submit the driver of a run. Return why it must be submitted again later, or None."""
+        """Submit the driver of a run, or first skip the runs of written dates. Return why the run must wait, or None."""
         retry_at_s = seconds_since_boot() + RETRY_S
         try:
             description = _build_run_description(schedule, run, context)
@@ -185,11 +193,26 @@ class Schedules:
             return _Delay(run, Wait(str(error), rejected=True), retry_at_s)
         if obstacle := rules.describe_blocking_driver(schedule, description, context.cluster):
             return _Delay(run, Wait(obstacle))
+        checked = rules.skip_written_runs(schedule, context)
         with audit.audit_actor_context(audit.Actor(source=f"schedule {schedule.name}", user=schedule.owner)):
-            answer = await self._master.submit(description, run.request_id)
+            if checked == schedule:
+                answer = await self._master.submit(description, run.request_id)
+            else:
+                # Unreadable defaults, which may have --repeat-writes, must delay the runs instead of skipping them.
+                answer = self._master.check_submission(description)
+                if answer.ok:
+                    await self._commit_skipped_runs(schedule, checked, context)
         if answer.ok:
             return None
         return _Delay(run, Wait(answer.message.rstrip("."), rejected=not answer.full), retry_at_s)
+
+    async def _commit_skipped_runs(self, previous: Schedule, changed: Schedule, context: Context) -> None:
+        """Store a shortened queue before its next run starts, because a later leader identifies a driver by its position in the queue."""
+        known = self._build_schedule_status(previous, context).skipped
+        result = await self._commit_schedule_change(changed, context)
+        for runs in result.skipped:
+            if runs not in known:
+                audit.record("schedule_run", changed.name, "rejected", runs.message)
 
     # Requests
 
@@ -305,6 +328,7 @@ class Schedules:
         warning = ""
         if not backfills.count_runs_of_request(schedule, request.id, context):
             times = backfills.select_run_times(schedule, request, context.now_s)
+            backfills.reject_written_times(schedule, request, times, context)
             warning = backfills.selected_times_warning(schedule, request, times, context.now_s)
             if times:
                 warning += " " + await self._start_or_queue_runs(schedule, request, times, context)
@@ -328,7 +352,14 @@ class Schedules:
             self._require_backfill_support(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
             answer = self._master.check_submission(description)
             if answer.ok:
-                backfill = Backfill(request.id, tuple(times), context.now_ms, arguments=request.arguments, submitted_by=submitted_by)
+                backfill = Backfill(
+                    request.id,
+                    tuple(times),
+                    context.now_ms,
+                    arguments=request.arguments,
+                    submitted_by=submitted_by,
+                    repeats_writes=request.repeats_writes,
+                )
                 self._enqueue_backfill(schedule, backfill, context)
         else:
             answer = await self._master.submit(description, first.request_id)

@@ -5,6 +5,7 @@ placeholders   validates and fills the dates in a job's arguments
 rules          computes a schedule's next run, and its record after a deployment, a resumption or a start
 history        records the results, and finds the failures that are not repaired
 backfills      selects and queues the runs of `sparkd schedule run`
+written_dates  records the runs' writes, and finds the dates that must not run again
 limits         limits the number and size of schedules and their files
 status         describes a schedule and its problems
 submission     describes what a schedule runs, and what a deployment changes

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
@@ -11,7 +12,7 @@ from ..core import codec
 from ..core.schedule_records import Backfill, Schedule
 from ..core.values import DriverDescription
 from ..errors import ScheduleError
-from . import cron, history, rules
+from . import cron, history, rules, written_dates
 from .rules import Context
 
 #: The limits of one schedule's queue, which is a part of the schedule's record.
@@ -25,6 +26,7 @@ class Request:
 
     id: the same for all attempts of one request. time: a date, a time, a range FIRST..LAST, or "" for the default.
     failed: select only the failed and missed times. queue: queue a run that cannot start now, instead of rejecting it.
+    repeats_writes: also accept the times whose earlier runs have begun an unrepeatable write.
     """
 
     id: str
@@ -32,6 +34,7 @@ class Request:
     failed: bool = False
     queue: bool = False
     arguments: tuple[str, ...] = ()
+    repeats_writes: bool = False
 
     @property
     def can_select_multiple_runs(self) -> bool:
@@ -102,10 +105,32 @@ def _collect_times_within_limit(times: Iterator[int]) -> list[int]:
     return selected
 
 
+def reject_written_times(schedule: Schedule, request: Request, times: list[int], context: Context) -> None:
+    """Raise ScheduleError if a request would repeat a write without --repeat-writes."""
+    if request.repeats_writes:
+        return
+    written = rules.select_times_needing_repeat_writes(schedule, times, context)
+    if written:
+        command = _format_command_with_repeat_writes(schedule, request)
+        raise ScheduleError(409, written_dates.describe_rejection(schedule, written, len(times), command))
+
+
+def _format_command_with_repeat_writes(schedule: Schedule, request: Request) -> str:
+    words = ["sparkd", "schedule", "run", schedule.name]
+    if request.time:
+        words += ["--for", request.time]
+    if request.failed:
+        words.append("--failed")
+    words.append("--repeat-writes")
+    if request.arguments:  # The arguments may be secret, and the audit log gets the message.
+        words += ["--", "ARGS"]
+    return shlex.join(words)
+
+
 def selected_times_warning(schedule: Schedule, request: Request, times: list[int], now_s: int) -> str:
     """Return what the user must know about the selected times, or ""."""
     if times and times[-1] > now_s:
-        return "The scheduled time is in the future."
+        return "The scheduled time is in the future. If this run begins an unrepeatable write, the occurrence of that time does not start."
     if not request.failed or schedule.forgotten_s is None:
         return ""
     if request.time and cron.parse_period(schedule.cron, schedule.time_zone, request.time)[0] > schedule.forgotten_s:

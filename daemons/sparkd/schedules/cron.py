@@ -138,6 +138,19 @@ def occurrence_date(cron: str, zone: str, unix_s: int) -> date:
     return moment.date()
 
 
+# Each check of a date compares it with every result in the history.
+@lru_cache(maxsize=16384)
+def period_number(cron: str, zone: str, unix_s: int) -> int:
+    """Return the ordinal of a time's date if the expression has one time of day. Otherwise return the time itself."""
+    minute_and_hour = ALIASES.get(cron, cron).split()[:2]
+    if not all(field.isdigit() for field in minute_and_hour):
+        return unix_s
+    try:
+        return occurrence_date(cron, zone, unix_s).toordinal()
+    except CronError:  # The schedule is blocked, but its runs must still be recorded.
+        return unix_s
+
+
 def normalize_expression(cron: str) -> str:
     """Return an expression with single spaces between its fields, or an alias in lower case."""
     expression = " ".join(cron.split())

@@ -3,24 +3,31 @@
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Callable
 from dataclasses import replace
 
 from ..core import measurements
 from ..core.cluster import Cluster
 from ..core.entities import Driver
-from ..core.schedule_records import Peak, Result, Schedule
+from ..core.schedule_records import Peak, Result, Schedule, WriteHistory
 from ..core.states import DriverState
-from . import cron, submission
+from . import cron, submission, written_dates
 
 MISSED = "MISSED"
 #: The history keeps this many of the newest results, and older failures up to MAX_RESULTS in total.
 RECENT_RESULTS = 30
 MAX_RESULTS = 60
+#: The history also keeps this many runs that have written a future date, so that the occurrences of those dates do not start.
+MAX_FUTURE_RESULTS = 20
 
 
 def missed_results_before_run(schedule: Schedule, started_s: int) -> list[Result]:
-    """Return one entry for the occurrences between the cursor and a run, if there are any."""
-    return _missed_results_in_range(schedule, schedule.cursor_s + 1, started_s - 1)
+    """Return the entries for the occurrences between the cursor and a run, except those that a manual run has written."""
+    missed = _missed_results_in_range(schedule, schedule.cursor_s + 1, started_s - 1)
+    for written in written_dates.select_written_results(schedule):
+        parts = [part for result in missed for part in _split_missed_range(schedule, result, written.scheduled_s)]
+        missed = [part for part in parts if part.scheduled_s != written.scheduled_s]
+    return missed
 
 
 def _missed_results_in_range(schedule: Schedule, start_s: int, end_s: int, known_s: tuple[int, ...] = ()) -> list[Result]:
@@ -36,12 +43,28 @@ def _missed_results_in_range(schedule: Schedule, start_s: int, end_s: int, known
     return [Result(last_s, MISSED, first_s=first_s if first_s < last_s else None)]
 
 
+def record_started_occurrence(schedule: Schedule, scheduled_s: int, driver_id: str) -> Schedule:
+    """Add an occurrence's run and the missed occurrences before it, and advance the cursor."""
+    result = Result(scheduled_s, "", driver_id, wrote=written_dates.assess_date(schedule, scheduled_s))
+    missed = missed_results_before_run(schedule, scheduled_s)
+    schedule = written_dates.record_first_occurrence(schedule, scheduled_s)
+    return append_and_prune_results(replace(schedule, cursor_s=scheduled_s), *missed, result)
+
+
+def record_skipped_occurrence(schedule: Schedule, scheduled_s: int, now_ms: int) -> Schedule:
+    """Advance the cursor past an occurrence whose date is already written, and add the missed occurrences before it."""
+    missed = missed_results_before_run(schedule, scheduled_s)
+    schedule = written_dates.record_skipped_runs(schedule, "", [scheduled_s], now_ms)
+    return append_and_prune_results(replace(schedule, cursor_s=scheduled_s), *missed)
+
+
 def record_manual_run(schedule: Schedule, scheduled_s: int, driver_id: str, request: str) -> Schedule:
     """Add a run of `sparkd schedule run`, unless a repeated request has already added it. The cursor does not change."""
     if any(result.driver_id == driver_id for result in schedule.results):
         return schedule
     results = tuple(part for result in schedule.results for part in _split_missed_range(schedule, result, scheduled_s))
-    return append_and_prune_results(replace(schedule, results=results), Result(scheduled_s, "", driver_id, manual=True, request=request))
+    run = Result(scheduled_s, "", driver_id, manual=True, request=request, wrote=written_dates.assess_date(schedule, scheduled_s))
+    return append_and_prune_results(replace(schedule, results=results), run)
 
 
 def _split_missed_range(schedule: Schedule, result: Result, scheduled_s: int) -> list[Result]:
@@ -60,12 +83,21 @@ def append_and_prune_results(schedule: Schedule, *added: Result) -> Schedule:
     """Append results, and drop the oldest. Many runs for past dates must not hide a failure or the result of the last occurrence."""
     schedule = replace(schedule, results=(*schedule.results, *added))
     kept = {*schedule.results[-RECENT_RESULTS:], _last_ended_occurrence(schedule), last_occurrence_result(schedule)} - {None}
+    kept.update(_select_written_future_results(schedule))
     older_failures = [result for result in unresolved_failures(schedule) if result not in kept]
     forgotten = older_failures[: max(0, len(older_failures) + len(kept) - MAX_RESULTS)]
     kept.update(older_failures[len(forgotten) :])
     if forgotten:
         schedule = replace(schedule, forgotten_s=max(forgotten[-1].scheduled_s, schedule.forgotten_s or forgotten[-1].scheduled_s))
+    schedule = written_dates.record_dropped_results(schedule, (result for result in schedule.results if result not in kept))
     return replace(schedule, results=tuple(result for result in schedule.results if result in kept))
+
+
+def _select_written_future_results(schedule: Schedule) -> list[Result]:
+    """Return the newest run of each written time after the cursor, for the nearest times."""
+    newest = {result.scheduled_s: result for result in written_dates.select_written_results(schedule)}
+    future = [result for unix_s, result in sorted(newest.items()) if unix_s > schedule.cursor_s]
+    return future[:MAX_FUTURE_RESULTS]
 
 
 def convert_to_time_zone(schedule: Schedule, zone: str) -> Schedule:
@@ -88,6 +120,7 @@ def convert_to_time_zone(schedule: Schedule, zone: str) -> Schedule:
             results=tuple(map(convert_result_to_zone, schedule.results)),
             outbox=tuple(map(convert_result_to_zone, schedule.outbox)),
             forgotten_s=schedule.forgotten_s and convert_time_to_zone(schedule.forgotten_s),
+            writes=_convert_write_history(schedule.writes, convert_time_to_zone),
             backfills=tuple(
                 replace(backfill, times_s=tuple(map(convert_time_to_zone, backfill.times_s))) for backfill in schedule.backfills
             ),
@@ -96,19 +129,33 @@ def convert_to_time_zone(schedule: Schedule, zone: str) -> Schedule:
         return schedule
 
 
+def _convert_write_history(writes: WriteHistory, convert: Callable[[int], int]) -> WriteHistory:
+    return replace(
+        writes,
+        first_occurrence_s=writes.first_occurrence_s and convert(writes.first_occurrence_s),
+        dropped_s=tuple((convert(first_s), convert(last_s)) for first_s, last_s in writes.dropped_s),
+        skipped=tuple(replace(runs, first_s=convert(runs.first_s), last_s=convert(runs.last_s)) for runs in writes.skipped),
+    )
+
+
 def update_results_from_drivers(schedule: Schedule, cluster: Cluster) -> Schedule:
     """Return a schedule with what the drivers of its active runs show."""
-    results = tuple(result if result.state else _update_result_from_driver(result, cluster) for result in schedule.results)
+    results = tuple(result if result.state else _update_result_from_driver(schedule, result, cluster) for result in schedule.results)
     if results == schedule.results:
         return schedule
+    for before, after in zip(schedule.results, results, strict=True):
+        has_just_ended = after.state and not before.state
+        driver = cluster.find_driver(after.driver_id) if has_just_ended else None
+        if driver is not None:
+            schedule = written_dates.record_ended_driver(schedule, driver)
     successes = [result.ended_ms or 0 for result in results if result.state == DriverState.FINISHED]
     return replace(schedule, results=results, last_success_ms=max(successes, default=schedule.last_success_ms))
 
 
-def _update_result_from_driver(result: Result, cluster: Cluster) -> Result:
+def _update_result_from_driver(schedule: Schedule, result: Result, cluster: Cluster) -> Result:
     driver = cluster.find_driver(result.driver_id)
     if driver is None:
-        return replace(result, state=DriverState.UNKNOWN.value)
+        return replace(result, state=DriverState.UNKNOWN.value, wrote=written_dates.assess_ended_run(schedule, result, cluster))
     result = replace(
         result, version=result.version or submission.code_version_label(driver.description.environment, driver.description.uploads)
     )
@@ -121,6 +168,7 @@ def _update_result_from_driver(result: Result, cluster: Cluster) -> Result:
         duration_ms=max(0, driver.ended_ms - driver.submitted_ms),
         driver_memory=_driver_peak_memory(driver, cluster),
         executor_memory=_executor_peak_memory(driver, cluster),
+        wrote=written_dates.assess_ended_run(schedule, result, cluster),
     )
 
 

@@ -67,6 +67,8 @@ def add_failures_to_outbox(stored: Schedule | None, changed: Schedule) -> Schedu
     failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED)]
     stored_results = convert_to_time_zone(stored, changed.time_zone).results
     added = [result for result in failed if not any(_is_result_already_recorded(known, result) for known in stored_results)]
+    # No message has this field, and the record has little space.
+    added = [replace(result, wrote="") for result in added]
     return replace(changed, outbox=(*changed.outbox, *added)[-MAX_OUTBOX:])
 
 

@@ -9,10 +9,10 @@ from datetime import UTC, datetime
 from typing import Literal
 
 from ..core import job_options
-from ..core.schedule_records import Backfill, Peak, Result, Schedule
+from ..core.schedule_records import Backfill, Peak, Result, Schedule, SkippedRuns
 from ..core.states import DriverState
 from ..core.values import Json
-from . import cron, history, limits, placeholders, rules, submission
+from . import cron, history, limits, placeholders, rules, submission, written_dates
 from .rules import Context
 from .submission import Difference
 
@@ -21,6 +21,8 @@ LATE_S = 15 * 60
 NEXT_TIMES = 3
 #: A note lists this many of the newest failures.
 NOTED_FAILURES = 10
+#: The status reports skipped runs for a week.
+NOTED_SKIP_MS = 7 * 86400 * 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +91,15 @@ class QueuedRuns:
 
 
 @dataclass(frozen=True, slots=True)
+class Skipped:
+    """The public description of SkippedRuns. `message` is also one of the status's notes."""
+
+    request: str
+    count: int
+    message: str
+
+
+@dataclass(frozen=True, slots=True)
 class Status:
     """The public description of a schedule. It omits the arguments, the environment and the properties, which may be secret."""
 
@@ -111,6 +122,7 @@ class Status:
     failures: tuple[Run, ...]
     current_failure: Run | None
     backfills: tuple[QueuedRuns, ...]
+    skipped: tuple[Skipped, ...]
     due_time: str | None
     next_run_ms: int | None
     next_times: tuple[str, ...]
@@ -130,6 +142,9 @@ def build_schedule_status(schedule: Schedule, context: Context, wait: Wait | Non
     environment = schedule.submission.get("environment", {})
     failures = history.unresolved_failures(schedule)
     current = None if schedule.paused or blocker else history.current_failure(schedule, context.now_s)
+    failure_notes = () if failures == [current] else _summarize_failures(schedule, failures, context)
+    recent_skips = [runs for runs in schedule.writes.skipped if context.now_ms - runs.skipped_ms < NOTED_SKIP_MS]
+    skipped = tuple(_build_skipped_status(schedule, runs) for runs in recent_skips)
     return Status(
         name=schedule.name,
         owner=schedule.owner,
@@ -146,10 +161,11 @@ def build_schedule_status(schedule: Schedule, context: Context, wait: Wait | Non
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
         problems=problems,
-        notes=() if failures == [current] else _summarize_failures(schedule, failures),
+        notes=(*failure_notes, *(runs.message for runs in skipped)),
         failures=tuple(_current_run_status(schedule, result, context) for result in failures),
         current_failure=_current_run_status(schedule, current, context) if current else None,
         backfills=tuple(_build_backfill_status(schedule, backfill) for backfill in schedule.backfills),
+        skipped=skipped,
         due_time=None if due_s is None else format_time_in_schedule_zone(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
         next_times=tuple(format_time_in_schedule_zone(schedule, unix_s) for unix_s in upcoming),
@@ -222,16 +238,36 @@ def _build_backfill_status(schedule: Schedule, backfill: Backfill) -> QueuedRuns
     )
 
 
-def _summarize_failures(schedule: Schedule, failures: list[Result]) -> tuple[str, ...]:
+def _build_skipped_status(schedule: Schedule, runs: SkippedRuns) -> Skipped:
+    first = format_time_in_schedule_zone(schedule, runs.first_s)
+    last = format_time_in_schedule_zone(schedule, runs.last_s)
+    if runs.count == 1:
+        subject = f"the {'queued run' if runs.request else 'occurrence'} for {first}"
+        times = first
+    else:
+        subject = f"{runs.count} queued runs between {first} and {last}"
+        times = "TIME"  # The range also includes times that were not skipped.
+    message = (
+        f"the schedule {schedule.name} has skipped {subject}, because an earlier run for the same date may have written rows; "
+        f"if {written_dates.SAFE_TO_REPEAT}, run `sparkd schedule run {schedule.name} --for {times} --repeat-writes`"
+    )
+    return Skipped(runs.request, runs.count, message)
+
+
+def _summarize_failures(schedule: Schedule, failures: list[Result], context: Context) -> tuple[str, ...]:
     """Return a sentence that lists the failures, if there are any."""
     if not failures:
         return ()
+    written = rules.select_times_needing_repeat_writes(schedule, (result.scheduled_s for result in failures), context)
     times = []
     for result in failures[-NOTED_FAILURES:]:
+        state = f"{result.state}, may have written rows" if result.scheduled_s in written else result.state
         start = "" if result.first_s is None else f"{format_time_in_schedule_zone(schedule, result.first_s)} to "
-        times.append(f"{start}{format_time_in_schedule_zone(schedule, result.scheduled_s)} ({result.state})")
+        times.append(f"{start}{format_time_in_schedule_zone(schedule, result.scheduled_s)} ({state})")
     omitted = f" and {len(failures) - len(times)} earlier times" if len(failures) > len(times) else ""
     fix = f"to repeat these runs, run `sparkd schedule run {schedule.name} --failed`"
+    if written:
+        fix += f", which needs --repeat-writes for a run that may have written rows; pass it only if {written_dates.SAFE_TO_REPEAT}"
     return (f"the schedule {schedule.name} has no successful run for {', '.join(times)}{omitted}; {fix}",)
 
 
@@ -331,6 +367,12 @@ def _check_current_failure(schedule: Schedule, context: Context) -> Iterator[Pro
     rerun = f"run `sparkd schedule run {schedule.name} --for {time}`"
     if outcome.state == history.MISSED:
         yield Problem("schedule_missed", f"the schedule {schedule.name} has missed its run for {time}", rerun)
+        return
+    message = f"the run of the schedule {schedule.name} for {time} has the result {outcome.state}"
+    find_cause = f"find the cause with `sparkd status {outcome.driver_id}`"
+    if rules.select_times_needing_repeat_writes(schedule, [outcome.scheduled_s], context):
+        command = f"sparkd schedule run {schedule.name} --for {time} --repeat-writes"
+        fix = f"{find_cause}; a run for that time may have written rows, so run `{command}` only if {written_dates.SAFE_TO_REPEAT}"
     else:
-        message = f"the run of the schedule {schedule.name} for {time} has the result {outcome.state}"
-        yield Problem("schedule_failed", message, f"find the cause with `sparkd status {outcome.driver_id}`, and then {rerun}")
+        fix = f"{find_cause}, and then {rerun}"
+    yield Problem("schedule_failed", message, fix)

@@ -22,6 +22,7 @@ from sparkd.config.users import format_user_line
 from sparkd.config.values import parse_token_key
 from sparkd.core.ownership import Role, User
 from sparkd.core.user_tokens import KID_PREFIX, derive_user_signing_key
+from sparkd.core.values import Writes
 from sparkd.http.ui import master_pages
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth, TlsFiles
@@ -104,6 +105,17 @@ def test_a_double_click_a_reload_and_a_second_tab_start_one_run(page: Page, brow
         with stale.expect_navigation():
             stale.get_by_role("button", name="Repeat").first.click()
     assert page.url == url and world.at("03:00") == [time_of("02:00")] * 2
+
+
+def test_repeating_a_written_date_shows_the_target_and_the_command(page: Page, world: World) -> None:
+    target = "file:/srv/shared/data/" + "long_directory_name/" * 4
+    world.drivers()[0].writes = Writes(targets=(target,))
+    page.set_viewport_size({"width": 390, "height": 740})
+    page.goto(f"{world.leader.address().web_ui}/schedule/?name=nightly")
+    confirm(page, page.get_by_role("table", name="Runs").get_by_role("button", name="Repeat"))
+    expect(page.get_by_role("main")).to_contain_text(target)
+    expect(page.get_by_role("main")).to_contain_text(f"sparkd schedule run nightly --for {time_of('02:00')} --repeat-writes")
+    assert page.evaluate(CLIPPED) == [] and len(world.drivers()) == 1
 
 
 def test_a_live_update_does_not_change_the_action_of_an_open_dialog(page: Page, world: World) -> None:

@@ -168,9 +168,12 @@ class World:
     def at(self, clock, day=1):
         """Set the clock, let the leader check its schedules once, and return the scheduled times of all runs so far."""
         self.set_clock(clock, day)
+        self.check_schedules()
+        return [run["scheduled_time"] for run in reversed(self.status()["runs"]) if run["driver_id"]] if self.exists() else []
+
+    def check_schedules(self):
         self.run(self.leader.schedules.record_results_and_start_due_runs())
         self.run(self.leader.barrier())
-        return [run["scheduled_time"] for run in reversed(self.status()["runs"]) if run["driver_id"]] if self.exists() else []
 
     def exists(self, name="nightly"):
         return name in self.leader.cluster().schedules

@@ -6,8 +6,9 @@ import pytest
 from schedule_world import JOB, time_of
 
 from sparkd.client import Refused
+from sparkd.core.schedule_records import Peak, Result, Schedule, SkippedRuns, WriteHistory
 from sparkd.core.values import Policy
-from sparkd.schedules import history, limits
+from sparkd.schedules import history, limits, notifications, written_dates
 
 MIB = 1 << 20
 LARGE = ["true", "x" * 60_000]
@@ -67,6 +68,23 @@ def test_a_full_history_fits_into_the_reserve(world):
         world.finish("FAILED")
     schedule = world.leader.cluster().schedules["nightly"]
     assert limits.record_size_bytes(schedule) <= limits.reserved_state_store_bytes(schedule) == reserved
+
+
+def test_the_largest_results_and_write_history_fit_into_the_reserve():
+    time_s, time_ms, request, peak = 1_800_000_000, 1_800_000_000_000, "f" * 24, Peak(99_999, 99_999)
+    version = "git 3f2a91c07b1d-dirty, files 9c41d0e57a22"
+    result = Result(time_s, "FAILED", "driver-20270109115253-0005", None, True, time_ms, request, version, 9_999_999, peak, peak, "unknown")
+    writes = WriteHistory(
+        has_written=True,
+        target="x" * (written_dates.MAX_TARGET_BYTES + 3),
+        first_occurrence_s=time_s,
+        dropped_s=((time_s, time_s),) * written_dates.MAX_DROPPED_RANGES,
+        skipped=(SkippedRuns(request, 1000, time_s, time_s, time_ms),) * written_dates.MAX_SKIPPED_REQUESTS,
+    )
+    empty = Schedule("nightly", "0 2 * * *", "UTC", JOB, time_s, time_ms, deployed_ms=time_ms, last_success_ms=time_ms, notify="team")
+    full = notifications.add_failures_to_outbox(empty, replace(empty, results=(result,) * history.MAX_RESULTS, writes=writes))
+    assert len(full.outbox) == notifications.MAX_OUTBOX
+    assert limits.record_size_bytes(full) <= limits.reserved_state_store_bytes(full)
 
 
 def test_the_default_store_fits_the_largest_schedules():
