@@ -133,8 +133,11 @@ class ActionModule(HostAction):
     def _is_event_log_dir_reachable(self) -> bool:
         if not self.variables["cluster_event_log_dir"] or not (marker := self.variables["cluster_event_log_mark"]):
             return True
+        as_root = shlex.join(["test", "-e", marker])
+        # NFS may map root to nobody. In check mode, the Spark user may not exist yet.
+        as_user = f"PATH=$PATH:/usr/sbin runuser -u {shlex.quote(self.variables['spark_user'])} -- {as_root}"
         # `test` and a failing sudo both exit with code 1. Print a word instead, so that a missing file is not confused with a sudo error.
-        output = self._run_command_or_fail(f"if test -e {shlex.quote(marker)}; then echo marker-exists; fi", f"Checking for {marker}")
+        output = self._run_command_or_fail(f"if {as_root} || {as_user}; then echo marker-exists; fi", f"Checking for {marker}")
         return "marker-exists" in output.split()
 
     def _find_controller_file(self, variable: str, source: str) -> Path:

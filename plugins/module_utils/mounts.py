@@ -6,6 +6,7 @@ import json
 import os
 import re
 from collections.abc import Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +49,31 @@ def mount_points_in_directory(directory: Path) -> list[str]:
     """Return the mount points at or below a directory. A recursive removal of the directory would empty their file systems."""
     real = directory.parent.resolve() / directory.name  # A removal does not follow the directory itself if it is a link.
     return sorted(str(point) for point in mount_points() if point.is_relative_to(real))
+
+
+@dataclass(frozen=True)
+class ServerLocation:
+    """A path on a file server, and the words of a message that introduce a command for that server."""
+
+    path: str
+    instruction: str
+
+
+def locate_on_file_server(path: Path, mountinfo: Path = Path("/proc/self/mountinfo")) -> ServerLocation:
+    """Return the location of a path on its NFS server. On another file system, the result has this host's path."""
+    real = Path(os.path.realpath(path))
+    sources = {}
+    for line in read_system_file(mountinfo).splitlines():
+        fields = [_decode_octal_escapes(field) for field in line.split(" ")]
+        kind, source = fields[fields.index("-") + 1 :][:2]
+        sources[Path(fields[4])] = source if kind in ("nfs", "nfs4") else ""
+    mount = next((point for point in (real, *real.parents) if point in sources), None)
+    if mount is None or not sources[mount]:
+        return ServerLocation(str(path), "Run as root on the file server, with the server's path of this directory")
+    server, _, export = sources[mount].partition(":/")
+    # A client cannot find out where the server's NFS 4 root is.
+    instruction = f"Run as root on the NFS server {server} (if it has an export with fsid=0, prefix the path with that directory)"
+    return ServerLocation(str(Path("/", export, real.relative_to(mount))), instruction)
 
 
 def disks_for_mount_point(mount: str, mountinfo: Path, sysfs: Path) -> list[str]:

@@ -56,6 +56,10 @@ options:
     description: Marker file whose existence shows that the event log directory is mounted. If empty, the check is skipped.
     type: str
     default: ""
+  event_log_user:
+    description: The account as which root checks for O(event_log_mark), because NFS may map root to nobody.
+    type: str
+    default: ""
   spark_defaults:
     description: Path of spark-defaults.conf, which determines whether applications write event logs.
     type: str
@@ -135,6 +139,7 @@ probe:
 import contextlib
 import json
 import os
+import pwd
 import re
 import shutil
 import subprocess
@@ -157,7 +162,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import detect_daemon_implementation
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive, health_metrics
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe, security_probe, suspensions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty, subprocess_user_arguments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
 UNIT_PROPERTIES = (
@@ -303,17 +308,39 @@ def query_unit_states(names: list[str], timeout_s: float) -> dict[str, dict[str,
     return parse_units(done.stdout)
 
 
-def probe_event_log_state(mark: str, defaults: str, timeout_s: float) -> dict[str, bool] | None:
+def probe_marker_file(mark: str, user: str, timeout_s: float) -> bool | None:
+    """Return whether a marker file exists, or None if this account may not enter its directory. Root checks as ``user``."""
+    credentials = {}
+    with contextlib.suppress(KeyError):
+        credentials = subprocess_user_arguments(pwd.getpwnam(user))
+    # Accessing an unresponsive network mount can block forever. Test the path in a child process, and stop waiting after the timeout.
+    child = subprocess.Popen(
+        ["stat", "-L", "--", mark],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        env={**os.environ, "LC_ALL": "C"},
+        **credentials,
+    )
+    try:
+        _, error = child.communicate(timeout=timeout_s)
+    except subprocess.TimeoutExpired:
+        return False
+    # If the Spark user is denied, applications cannot write event logs. The denial of another account shows nothing.
+    if b"Permission denied" in error and not credentials:
+        return None
+    return child.returncode == 0
+
+
+def probe_event_log_state(mark: str, defaults: str, timeout_s: float, user: str = "") -> dict[str, bool] | None:
     """Return whether the event log directory is mounted (``here``) and whether event logging is enabled (``on``).
 
     Return None if spark-defaults.conf disables event logging. Also return None if this user may not read that file, which is
-    restricted when it contains secrets.
+    restricted when it contains secrets, or may not enter the directory.
     """
-    here = False
-    # Accessing an unresponsive network mount can block forever. Test the path in a child process, and stop waiting after the timeout.
-    looking = subprocess.Popen(["test", "-e", mark], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    with contextlib.suppress(subprocess.TimeoutExpired):
-        here = looking.wait(timeout_s) == 0
+    here = probe_marker_file(mark, user, timeout_s)
+    if here is None:
+        return None
     try:
         said = Path(defaults).read_text(encoding="utf-8", errors="replace")
     except PermissionError:
@@ -441,7 +468,7 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "unrotated": security_probe.find_unrotated_secrets(time.time()),
         "shared_secrets": security_probe.find_unrotated_secrets(time.time(), security_probe.SHARED_SECRETS_FILE),
         **find_pending_restarts(responses["units"]),
-        "event_log": probe_event_log_state(params["event_log_mark"], params["spark_defaults"], timeout_s)
+        "event_log": probe_event_log_state(params["event_log_mark"], params["spark_defaults"], timeout_s, params["event_log_user"])
         if params["event_log_mark"]
         else None,
     }
@@ -461,6 +488,7 @@ def main() -> None:
             "external": {"type": "list", "elements": "str", "default": []},
             "units": {"type": "list", "elements": "str", "default": []},
             "event_log_mark": {"type": "str", "default": ""},
+            "event_log_user": {"type": "str", "default": ""},
             "spark_defaults": {"type": "str", "default": ""},
             "peers": {"type": "list", "elements": "str", "default": []},
             "ports": {"type": "dict", "default": {}},

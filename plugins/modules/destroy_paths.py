@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import glob
+import shlex
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,6 +14,7 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts, untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.shared_directories import is_closed_to_root
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER, mark_incomplete
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import leftovers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
@@ -46,6 +48,11 @@ options:
     description: Paths that are never removed. A path that ends in / keeps a directory but not its contents.
     type: list
     elements: str
+    default: []
+  shared:
+    description: The directories among O(paths) that may be on NFS. If root cannot enter such a directory, it is kept with a warning.
+    type: list
+    elements: path
     default: []
   stopped:
     description: Stopped systemd units. If one of them still has processes, the module fails and removes nothing.
@@ -214,22 +221,36 @@ def find_kept_mounts(paths: list[str]) -> list[Path]:
     return sorted(mount_point for mount_point in mounts.mount_points() - targets if targets.intersection(mount_point.parents))
 
 
+def describe_closed_directory(path: Path) -> str:
+    """Return the warning for a directory that root cannot enter."""
+    # The owner could empty the directory. However, preflight ran as root, so it has recorded none of the unrelated files there.
+    server = mounts.locate_on_file_server(path)
+    return (
+        f"{path} was not emptied, because root cannot enter it, as on NFS with root_squash. A new cluster would load the state in it. "
+        f"Check that it holds no other files. {server.instruction}: find {shlex.quote(server.path)}/ -mindepth 1 -delete"
+    )
+
+
 def main() -> None:
     """Run the module."""
     paths = {"type": "list", "elements": "path", "default": []}
     keep = {"type": "list", "elements": "str", "default": []}
-    spec = {"paths": paths, "installed": paths, "emptied": paths, "keep": keep, "stopped": keep}
+    spec = {"paths": paths, "installed": paths, "emptied": paths, "shared": paths, "keep": keep, "stopped": keep}
     module = AnsibleModule(argument_spec=spec, supports_check_mode=True)
     given = module.params
     if not module.check_mode and (why := leftovers.wait_for_processes_to_exit(Host(), given["stopped"])):
         module.fail_json(msg=why)
+    closed = [path for path in given["shared"] if path in given["paths"] and is_closed_to_root(Path(path))]
+    accessible = [path for path in given["paths"] if path not in closed]
     try:
-        removed, skipped = remove_installed_paths(given["paths"], given["installed"], given["emptied"], module.check_mode, given["keep"])
+        removed, skipped = remove_installed_paths(accessible, given["installed"], given["emptied"], module.check_mode, given["keep"])
     except OSError as error:
         module.fail_json(msg=f"{error.filename} could not be removed: {error.strerror}")
     for path in skipped:
         module.warn(f"{path} is a system directory and was not removed. Remove Spark's or ZooKeeper's files from it manually.")
-    for mount_point in find_kept_mounts(given["paths"]):
+    for path in closed:
+        module.warn(describe_closed_directory(Path(path)))
+    for mount_point in find_kept_mounts(accessible):
         module.warn(f"{mount_point} is a separate file system and was not emptied. If it holds the cluster's data, remove that manually.")
     module.exit_json(changed=bool(removed), removed=removed)
 

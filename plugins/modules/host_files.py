@@ -68,6 +68,13 @@ options:
           - Do not replace an existing file with a link.
         type: bool
         default: false
+      shared:
+        description:
+          - The directory may be on NFS with C(root_squash). If root is denied, the module tests, creates and corrects it as its owner.
+          - If the owner is denied too, the error has the command to run on the file server.
+          - Even with C(keep), a directory is not preserved if the squashed root owns it and its intended owner cannot write to it.
+        type: bool
+        default: false
   stat:
     description: Further paths whose existence is reported in C(existing).
     type: list
@@ -126,6 +133,7 @@ def main() -> None:
         "mode": text,
         "validate": text,
         "keep": {"type": "bool", "default": False},
+        "shared": {"type": "bool", "default": False},
     }
     module = QuietModule(
         argument_spec={

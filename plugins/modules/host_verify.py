@@ -22,6 +22,7 @@ description:
     configuration is readable. Files that are restricted to Spark's group because they contain secrets are accepted.
   - Checks that the worker can write to its directories inside the sandbox of its unit.
   - Checks that the worker and the Connect server can write to the warehouse, and that another host shares the warehouse.
+  - Warns if the file server denies members of the warehouse's group, as NFS does with C(manage-gids) for memberships that it lacks.
   - Skips the checks if they have passed and the host has not changed since. Starts no Spark process, and never reports a change.
 options:
   user:

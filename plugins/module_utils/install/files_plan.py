@@ -21,6 +21,11 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.shared_directories import (
+    SharedDirectory,
+    SharedDirectoryError,
+    ensure_shared_directory,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import HEADER, Record
 from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_system_directory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import (
@@ -53,6 +58,7 @@ class Wanted:
     mode: int | None = None
     validate: str = ""
     keep: bool = False
+    shared: bool = False
     readers: tuple[str, ...] = ()
 
 
@@ -79,6 +85,8 @@ def parse_entry(entry: Mapping[str, Any]) -> Wanted:
         raise PlanError(f"{path} has the state file, but neither content nor secret_content is given.")
     if state == "link" and not entry.get("target"):
         raise PlanError(f"{path} has the state link, but no target is given.")
+    if entry.get("shared") and state != "directory":
+        raise PlanError(f"{path} has the state {state}, but only a directory can be shared.")
     mode = entry.get("mode")
     try:
         bits = int(str(mode), 8) if mode not in (None, "") else {"file": 0o644, "directory": 0o755}.get(state)
@@ -95,6 +103,7 @@ def parse_entry(entry: Mapping[str, Any]) -> Wanted:
         mode=bits,
         validate=entry.get("validate") or "",
         keep=bool(entry.get("keep")),
+        shared=bool(entry.get("shared")),
         readers=tuple(entry.get("readers") or ()),
     )
 
@@ -153,7 +162,7 @@ def _reject_untrusted_symlinks(wanted: Wanted) -> None:
     """Report an untrusted symlink even if the path needs no change. Raises PlanError."""
     components = [*reversed(wanted.path.parents), *([wanted.path] if wanted.state == "directory" else [])]
     try:
-        for component in filter(Path.is_symlink, components):
+        for component in filter(os.path.islink, components):  # Path.is_symlink raises if root is denied.
             require_root_owned_symlink(component, str(component.readlink()), component.lstat().st_uid)
     except UntrustedError as error:
         raise PlanError(f"{wanted.path}: {error}") from error
@@ -222,6 +231,22 @@ def _ensure_directory(wanted: Wanted, check: bool) -> tuple[bool, str]:
         with open_directory(path, create=True) as directory:
             _ensure_owner_and_mode(directory, wanted, check)
     return True, "absent\n"
+
+
+def _ensure_shared_directory(wanted: Wanted, check: bool) -> tuple[bool, str]:
+    uid, gid = _resolve_uid_and_gid(wanted, check)
+    if uid < 0:
+        # In check mode, the owner may not exist yet. Only root can then test the directory.
+        exists = os.path.isdir(wanted.path)  # noqa: PTH112 - Path.is_dir raises if root is denied
+        return not exists, "absent\n"
+    directory = SharedDirectory(wanted.path, pwd.getpwnam(wanted.owner), gid, wanted.mode or 0, wanted.keep)
+    try:
+        changed, existed = ensure_shared_directory(directory, check)
+    except SharedDirectoryError as error:
+        raise PlanError(str(error)) from error
+    except OSError as error:
+        raise PlanError(f"{wanted.path}: {error}") from error
+    return changed, "directory\n" if existed else "absent\n"
 
 
 def _ensure_symlink(wanted: Wanted, check: bool) -> tuple[bool, str]:
@@ -312,8 +337,10 @@ def apply_plan(plan: Sequence[Wanted], check: bool, ownership: Record | None = N
         is_vacated = not gone.isdisjoint((wanted.path, *wanted.path.parents))
         if not is_vacated:
             _reject_untrusted_symlinks(wanted)
-        was_private = _is_private_file(wanted.path)
-        if is_vacated or (check and wanted.state != "absent" and not wanted.path.parent.is_dir()):
+        was_private = not wanted.shared and _is_private_file(wanted.path)
+        if wanted.shared and not is_vacated:
+            changed, before = _ensure_shared_directory(wanted, check)
+        elif is_vacated or (check and wanted.state != "absent" and not wanted.path.parent.is_dir()):
             # This branch is reached only in check mode, in which earlier steps did not create the parent directory or move the old file
             # away. The path cannot be compared with its desired state, so assume that it would be created.
             changed, before = wanted.state != "absent", ""

@@ -10,13 +10,16 @@ import grp
 import json
 import os
 import pwd
+import shlex
 import shutil
 import stat
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.shared_directories import is_closed_to_root
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import locate_on_file_server
 
 #: The record of the state store location. It is written last, so its presence shows that a directory has the complete state.
 PLACE_FILE = "sparkd-place.json"
@@ -119,6 +122,11 @@ def change_file_owners(directory: str, source: Layout, target: Layout, check: bo
         old_uid = pwd.getpwnam(source.user).pw_uid
     except KeyError:
         return False
+    if is_closed_to_root(Path(directory)):
+        needs_change = _has_files_of_another_user(Path(directory), old_uid, target)
+        if needs_change and not check:
+            raise _build_chown_error(directory, old_uid, target)
+        return needs_change
     changed = False
     for _, directories, files, descriptor in _walk_directory(Path(directory)) if Path(directory).is_dir() else ():
         for name in (".", *directories, *files):
@@ -130,15 +138,37 @@ def change_file_owners(directory: str, source: Layout, target: Layout, check: bo
             try:
                 os.chown(name, uid, gid, dir_fd=descriptor, follow_symlinks=False)
             except PermissionError:
-                raise TransferError(
-                    f"root cannot change the owner of the files in {directory}. On the file server, run chown -R {uid}:{gid} on this "
-                    "directory. Then run the playbook again."
-                ) from None
+                raise _build_chown_error(directory, old_uid, target) from None
             changed = True
     return changed
 
 
-def _walk_directory(directory: Path) -> Iterator[tuple[str, list[str], list[str], int]]:
+def _has_files_of_another_user(directory: Path, uid: int, reader: Layout) -> bool:
+    """Return whether a directory is closed to the account of ``reader``, or has a file that ``uid`` owns."""
+    try:
+        with _switch_effective_user(reader), contextlib.closing(_walk_directory(directory)) as walk:
+            for _, directories, files, descriptor in walk:
+                for name in (".", *directories, *files):
+                    with contextlib.suppress(FileNotFoundError):  # A running master on another host replaces its files.
+                        if os.stat(name, dir_fd=descriptor, follow_symlinks=False).st_uid == uid:
+                            return True
+    except FileNotFoundError:
+        return False  # In check mode, the directory may not exist yet.
+    except (PermissionError, TransferError):
+        return True  # In check mode, the account may not exist yet.
+    return False
+
+
+def _build_chown_error(directory: str, old_uid: int, target: Layout) -> TransferError:
+    uid, gid = _resolve_uid_and_gid(target)
+    server = locate_on_file_server(Path(directory))
+    return TransferError(
+        f"Root cannot give the files in {directory} to {target.user}, as on NFS with root_squash. "
+        f"{server.instruction}: chown -R --from={old_uid} {uid}:{gid} {shlex.quote(server.path)}/"
+    )
+
+
+def _walk_directory(directory: Path) -> Generator[tuple[str, list[str], list[str], int]]:
     with untrusted_files.open_directory(directory) as descriptor:
         yield from os.fwalk(dir_fd=descriptor)
 

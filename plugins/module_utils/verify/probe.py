@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import grp
 import hashlib
 import json
 import os
@@ -15,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import REPAIR
@@ -34,6 +35,8 @@ ORDINARY_USER = "nobody"
 CONFIGURATION = ("spark-env.sh", "spark-defaults.conf", "log4j2.properties")
 #: PAM loads the variables in this file before it starts a login shell.
 PAM_ENVIRONMENT = "/etc/environment"
+#: The number of a group's members whose access is tested. A group from a directory service can have thousands.
+MAX_TESTED_MEMBERS = 50
 MARKER = "--spark-ha-result--"
 
 #: Prints the environment that spark-submit computes before it starts Java.
@@ -166,7 +169,12 @@ def installation_fingerprint(request: Request) -> str:
         # The worker's unit records the checksums of its configuration when it starts. Include them, so that the verification runs again
         # after the worker has restarted with different systemd sandbox settings.
         state.append(read_text_or_empty(Path("/run", request.worker_unit.removesuffix(".service"), "started-with")))
-    for path in (*files, *map(Path, (request.conf_dir, *filter(None, (*request.directories, request.warehouse))))):
+    if request.warehouse:
+        with contextlib.suppress(OSError), switch_effective_user(owner):  # NFS may map root to an unprivileged user.
+            info = Path(request.warehouse).stat()
+            members = _list_group_members(info.st_gid)
+            state.append([os.path.realpath(request.warehouse), info.st_ino, info.st_mode, info.st_uid, info.st_gid, members])
+    for path in (*files, *map(Path, (request.conf_dir, *filter(None, request.directories)))):
         with contextlib.suppress(OSError), switch_effective_user(owner if path in profiles else None):
             info = path.stat()
             changed = info.st_ctime_ns if stat.S_ISREG(info.st_mode) else 0
@@ -211,6 +219,8 @@ class Verification:
             if request.warehouse and self._verify_warehouse_is_usable(spark) and self._check_user_can_create_tables(spark)
             else []
         )
+        if warehouse:
+            self._check_group_can_enter_warehouse(spark)
         if request.worker_unit:
             directories = rules.worker_directories([*request.directories, *warehouse], environment, self.defaults)
             missing = directories_on_missing_disks()  # Preflight and the status report these directories.
@@ -358,6 +368,31 @@ class Verification:
             f"If {spark.name} has these ids on all hosts, correct the owner with chown. Otherwise, {REPAIR}"
         )
 
+    def _check_group_can_enter_warehouse(self, spark: Account) -> None:
+        """Warn if the file server ignores the membership of users in the warehouse's group, as NFS does with manage-gids."""
+        warehouse = self.request.warehouse
+        output, error = self._run_as_user(spark, ["stat", "-L", "-c", "%g", "--", warehouse], {})
+        if error:
+            return
+        gid = int(output)
+        denied = [name for name in _list_group_members(gid) if self._is_membership_ignored(name, gid, warehouse)]
+        if not denied:
+            return
+        self.complete = False
+        self.found.warnings.append(
+            f"{', '.join(denied)} cannot enter {warehouse} (spark_warehouse_dir), because the file server ignores their membership in the "
+            f"group with the gid {gid}. Their drivers cannot use tables in client mode. On the NFS server, add these accounts to that "
+            "group, with the same ids. Alternatively, set manage-gids=n in the section [mountd] of its /etc/nfs.conf, and restart it."
+        )
+
+    def _is_membership_ignored(self, name: str, gid: int, directory: str) -> bool:
+        """Return whether a user can enter a directory with a group as the primary group, but not as a supplementary group."""
+        user = find_account(name)
+        command = ["sh", "-c", 'cd "$1"', "sh", directory]
+        if user is None or not self._run_as_user(user, command, {})[1]:
+            return False
+        return not self._run_as_user(replace(user, gid=gid), command, {})[1]
+
     def _check_user_can_create_tables(self, spark: Account) -> bool:
         """Return whether a separate user's jobs can create tables. A warehouse that is older than the users does not allow that."""
         request = self.request
@@ -433,6 +468,14 @@ def unit_main_pid(unit: str) -> int:
         return int(done.stdout)
     except (OSError, ValueError, subprocess.SubprocessError):
         return 0
+
+
+def _list_group_members(gid: int) -> list[str]:
+    """Return the first users that have a group as a supplementary group."""
+    try:
+        return sorted(grp.getgrgid(gid).gr_mem)[:MAX_TESTED_MEMBERS]
+    except KeyError:
+        return []
 
 
 def _stat_nearest_accessible_path(path: Path | str) -> tuple[Path, os.stat_result]:

@@ -4,6 +4,7 @@
     paths: "{{ _destroy_all_paths }}"
     installed: "{{ _destroy_installed }}"
     emptied: "{{ _destroy_roots }}"
+    shared: ["{{ spark_recovery_directory }}"]
     keep: "{{ __destroy_owned.foreign }}"
     stopped: "{{ _destroy_stopped }}"
 

@@ -11,6 +11,7 @@
     external: "{{ _status_external if cluster_is_master else [] }}"
     units: "{{ _status_units }}"
     event_log_mark: "{{ cluster_event_log_mark if cluster_has_spark else '' }}"
+    event_log_user: "{{ spark_user }}"
     spark_defaults: "{{ spark_conf_dir }}/spark-defaults.conf"
     peers: "{{ group_names | spark_ha.standalone.status_peers(groups, hostvars, not cluster_option.zookeeper_external) }}"
     ports: "{{ lookup('spark_ha.standalone.catalogue', 'host_ports') }}"

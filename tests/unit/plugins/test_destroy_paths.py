@@ -77,7 +77,7 @@ def test_mount_point_is_emptied_but_kept(tmp_path: Path, monkeypatch: pytest.Mon
 def test_the_module_keeps_foreign_files_and_removes_nothing_in_check_mode(tmp_path, monkeypatch, check_mode, left):
     for name in ("ours", "theirs"):
         (tmp_path / name).touch()
-    params = {"paths": [str(tmp_path)], "installed": [], "emptied": [], "keep": [f"{tmp_path}/theirs"], "stopped": []}
+    params = {"paths": [str(tmp_path)], "installed": [], "emptied": [], "shared": [], "keep": [f"{tmp_path}/theirs"], "stopped": []}
     monkeypatch.setattr(destroy_paths, "AnsibleModule", lambda **_: Mock(params=params, check_mode=check_mode))
     destroy_paths.main()
     assert {path.name for path in tmp_path.iterdir()} == left
