@@ -217,7 +217,10 @@ def _check_java_home(
 ) -> Iterator[Problem]:
     """Check that java_home contains a Java version that this Spark supports."""
     wanted_lines = [".".join(version.split(".")[:2]) for version in (need["spark_version"], *need["extra_versions"])]
-    if any(line not in lines for line in wanted_lines):
+    if not need["spark_version"]:
+        # The role java applies spark_version also to a host that runs only ZooKeeper, whose agent needs Java 17.
+        wanted_lines = need["runtimes"]["spark"][:1]
+    if not wanted_lines or any(line not in lines for line in wanted_lines):
         return
     line = " and ".join(wanted_lines)
     fits = [int(version) for version in lines[wanted_lines[0]]["java"] if all(version in lines[one]["java"] for one in wanted_lines)]

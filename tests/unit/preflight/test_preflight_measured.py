@@ -141,6 +141,13 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], str, str, str]] = {
         "contains Java 1.8.0_392, but Spark 4.3 requires Java 17 or 21",
         "point java_home",
     ),
+    "an old java_home on a host with only ZooKeeper": (
+        {"java": "11.0.21"},
+        {"java_home": "/opt/jdk11", "spark_version": "", "runtimes": NEED["runtimes"] | {"spark": ["4.3"]}},
+        "java_home",
+        "contains Java 11.0.21",
+        "point java_home to a JRE 17 or 21",
+    ),
     "java_home without Java": ({"java": "missing"}, {"java_home": "/opt/nothing"}, "java_home", "no bin/java", "point java_home"),
     "missing spark_python": (
         {"programs": {"/opt/conda/bin/python": ""}},

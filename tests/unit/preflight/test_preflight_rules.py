@@ -336,6 +336,8 @@ BAD: dict[str, tuple[dict[str, Any], str, str, str, str]] = {
         "and add spark_extra_versions: [3.4.4]",
     ),
     "no version": ({"everyone": {"spark_version": "4.3"}}, "spark_version", "4.3", "three numbers", "spark_version: 4.3.0"),
+    "Java 8": ({"everyone": {"spark_version": "3.5.9", "java_version": 8}}, "java_version", "8", "choices are 0, 17,", "one of these"),
+    "Java 11": ({"everyone": {"spark_version": "3.5.9", "java_version": 11}}, "java_version", "11", "choices are 0, 17,", "one of these"),
     "Spark 3.5 on Java 21": (
         {"everyone": {"spark_version": "3.5.9", "java_version": 21}},
         "java_version",

@@ -15,7 +15,7 @@ def _supported_java_versions(variables: Mapping[str, Any]) -> list[int]:
 
 def validate_java_home(variables: Mapping[str, Any], exit_code: int, output: str) -> None:
     """Raise ValueError unless the output of ``java -XshowSettings:properties -version`` shows a supported version."""
-    match = re.search(r"java\.specification\.version = (\d+)", output)
+    match = re.search(r"java\.specification\.version = (?:1\.)?(\d+)", output)  # Java 8 has the version 1.8.
     major, supported = int(match[1]) if match else 0, _supported_java_versions(variables)
     if exit_code == 0 and major in supported:
         return
