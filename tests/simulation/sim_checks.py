@@ -13,7 +13,7 @@ from sim_timeouts import ServingTime
 
 from sparkd.coordination.batch import Put
 from sparkd.core.states import ApplicationState, DriverState
-from sparkd.core.values import Epoch, ProcessRef
+from sparkd.core.values import REPEAT_WRITES_PROPERTY, Epoch, ProcessRef
 from sparkd.processes.files import State
 from sparkd.rpc import messages as msg
 from sparkd.worker.daemon import Worker
@@ -56,6 +56,8 @@ class Checks:
     executors: dict[str, dict[str, Any]] = field(default_factory=dict)  # app.id -> its record, including deleted executors
     gone: set[str] = field(default_factory=set)  # executors whose record was removed
     given_up: set[str] = field(default_factory=set)  # the drivers for which an operator has accepted the risk of an overlap
+    repeating: set[str] = field(default_factory=set)  # the drivers that were stored with --repeat-writes
+    first_writes: dict[str, ProcessRef] = field(default_factory=dict)  # by driver id: the first attempt that began a write
 
     def __post_init__(self) -> None:
         self.serving_time = ServingTime(self.sim)
@@ -67,6 +69,7 @@ class Checks:
         self.sim.began = self.began
         self.sim.ordered_to_end = self.ordered_to_end
         self.sim.disconnected = self.disconnected
+        self.sim.began_write = self.began_write
         real, checks = Worker._execute_leader_command, self
 
         async def command(worker: Worker, link: Any, message: Any) -> None:
@@ -104,6 +107,10 @@ class Checks:
             stored = record is not None and (record["attempt"] > message.ref.number or record["state"] not in QUEUED)
             if not stored:
                 fail(f"launched before it was stored: {message.ref}, {record}")
+        elif isinstance(message, msg.Ack) and message.stored_writes is not None:
+            record = self.drivers[message.stored_writes.ref.owner]
+            if not record.get("writes", {}).get("targets"):
+                fail(f"a write was confirmed before it was stored: {record}")
         elif isinstance(message, msg.Ack | msg.Accepted):
             upto = message.seq if isinstance(message, msg.Ack) else message.acknowledged
             for entry in worker._journal.unacknowledged_reports():
@@ -220,6 +227,23 @@ class Checks:
             if age_s < description["timeout_s"]:
                 self.sim.runtime.fail(f"{running.ref} was stopped before its timeout")
 
+    def began_write(self, running: Running) -> None:
+        """Check that only one attempt of a job begins an unrepeatable write, unless the job handles its own restart."""
+        driver_id = running.ref.owner
+        self.sim.runtime.note(f"{running.ref} begins a write")
+        if self.first_writes.setdefault(driver_id, running.ref) == running.ref:
+            return
+        self.sim.counts["repeated write"] += 1
+        if driver_id not in self.repeating and not self.drivers[driver_id]["description"].get("supervise"):
+            self.sim.runtime.fail(f"two attempts began a write: {self.first_writes[driver_id]} and {running.ref}")
+
+    def _check_blocked_repetition(self, record: dict[str, Any]) -> None:
+        """Check that the rule against repeated writes ends only a job that has recorded a write, even after the loss of its host."""
+        is_blocked = "the job is not repeated" in record["message"]
+        self.sim.counts["not repeated"] += is_blocked
+        if is_blocked and record["id"] not in self.sim.recorded_writes:
+            self.sim.runtime.fail(f"{record['id']} was not repeated, but has recorded no write: {record}")
+
     def _cores(self, ref: ProcessRef) -> int:
         if ref.kind == "executor":
             # An executor that is assigned and released in one transaction is never stored, but is still launched and killed.
@@ -241,6 +265,8 @@ class Checks:
     def _driver(self, old: dict[str, Any] | None, new: dict[str, Any]) -> None:
         runtime, name = self.sim.runtime, new["description"]["name"]
         self.names[name].add(new["id"])
+        if REPEAT_WRITES_PROPERTY in new["description"].get("properties", {}):
+            self.repeating.add(new["id"])
         if len(self.names[name]) > 1:
             runtime.fail(f"{name} was submitted twice: {sorted(self.names[name])}")
         if old is None:
@@ -338,6 +364,7 @@ class Checks:
             self.sim.counts["job timed out"] += "timed_out" in record
             self.sim.counts["replaced"] += "replacement" in record.get("killed_by", "")
             self.sim.counts["given up"] += any(one.get("end") == "given up" for one in record.get("past", ()))
+            self._check_blocked_repetition(record)
             if self._awaits_confirmation(record):
                 fail(f"{driver_id} is stuck with an unconfirmed attempt: {record}")
             if record["state"] == "FINISHED" and not any(ref.owner == driver_id for ref in ended_well):

@@ -31,7 +31,8 @@ class DeadHosts(Scenario):
     def _submit_job(self, name: str, options: dict[str, Any], seconds: float) -> None:
         request = self.checks.requests[name] = Request(name, name, options.get("supervise", False))
         request.has_disconnect_timeout = "disconnect_timeout_s" in options
-        self._ask(request, DriverDescription("command", name, ("job", str(seconds), "0"), memory_mb=128, **options))
+        fields = options | self._choose_writes(seconds)
+        self._ask(request, DriverDescription("command", name, ("job", str(seconds), "0"), memory_mb=128, **fields))
 
     def _kill_driver(self) -> None:
         """Do nothing, because no operator may resolve a lost attempt."""

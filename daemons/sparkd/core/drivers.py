@@ -179,7 +179,7 @@ def _accept_submission(cluster: ClusterState, driver: Driver, event: SubmitDrive
 
 def enqueue_driver(cluster: ClusterState, driver: Driver, now: Now) -> None:
     """Stop the drivers that a queued driver replaces, and make it schedulable unless it must wait for other processes."""
-    if writes.find_repetition_blocker(driver):  # A leader of 0.8.0 has queued this attempt, or has launched it in vain.
+    if writes.find_repetition_blocker(driver):  # A leader of 0.8.0 has queued this attempt, and has stored no writes.
         _fail_instead_of_repeating(cluster, driver, now, driver.message, ended=True)
         return
     for other in cluster.exclusive_name_holders(driver):

@@ -15,7 +15,6 @@ import dataclasses
 import logging
 import os
 import re
-import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -111,6 +110,7 @@ class WriteRecord:
 
     async def _poll_and_report(self, send_report: Callable[[ProcessReport], None]) -> None:
         process = self._process
+        loop = asyncio.get_running_loop()
         sent_s = float("-inf")
         while True:
             await asyncio.sleep(SLOW_POLL_S if WRITE in self._stored_kinds else POLL_S)
@@ -120,9 +120,9 @@ class WriteRecord:
             known = process.report.writes or Writes()
             merged = known.merged_with(recorded or Writes())
             is_unconfirmed = not _kinds_of(merged) <= self._stored_kinds
-            if merged != known or (is_unconfirmed and time.monotonic() - sent_s >= RESEND_S):
+            if merged != known or (is_unconfirmed and loop.time() - sent_s >= RESEND_S):
                 process.report = dataclasses.replace(process.report, writes=merged, seq=0)
-                sent_s = time.monotonic()
+                sent_s = loop.time()
                 send_report(process.report)
 
     async def create_markers(self, stored: Writes) -> None:

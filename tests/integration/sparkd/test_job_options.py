@@ -13,6 +13,13 @@ from sparkd.up import LocalCluster, Shape
 
 pytestmark = pytest.mark.lease
 
+#: These commands act like the writes jar before an append to the table `orders`.
+RECORD_WRITE = (
+    'test -z "$SPARKD_WRITES_FILE" || echo "write shop.orders" >>"$SPARKD_WRITES_FILE"; '
+    'until test -z "$SPARKD_WRITES_STORED" -o -e "$SPARKD_WRITES_STORED-write"; do sleep 0.05; done'
+)
+NOT_REPEATED = ("has begun to write to shop.orders", "none, some or all of the rows", "... BY NAME", "sparkd submit --repeat-writes")
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
@@ -69,6 +76,66 @@ def test_a_final_notice_prevents_the_retries_and_outlives_the_leader(sparkd, clu
     cluster.kill(cluster.leader())
     for shown in (sparkd(f"status {driver}").out, page(cluster, f"driver/?driverId={driver}")):
         assert all(text in shown for text in texts)
+
+
+def test_a_job_that_has_written_is_retried_only_with_repeat_writes(sparkd, cluster, tmp_path):
+    script = f"{RECORD_WRITE}; echo row >>{tmp_path}/$SPARK_DRIVER_ID; echo 'ValueError: late' >&2; exit 7"
+    for option, code in (("--follow", 7), ("--wait", 1)):
+        output = sparkd(f"submit {option} --retries 2", script, code=code)
+        assert [output.err.count(text) for text in NOT_REPEATED] == [1, 1, 1, 1]
+    driver = driver_of(output)
+    assert (tmp_path / driver).read_text() == "row\n"
+    page_text = re.sub(r"<[^>]*>", "", page(cluster, f"driver/?driverId={driver}"))
+    for shown in (sparkd(f"status {driver}").out, page_text):
+        assert all(text in shown for text in NOT_REPEATED)
+    assert "used 0 of its 2 retries" in sparkd(f"explain {driver}").out
+    repeating = driver_of(sparkd("submit --wait --retries 1 --repeat-writes", script, code=1))
+    assert (tmp_path / repeating).read_text() == "row\nrow\n"
+
+
+def test_a_job_with_an_output_keeps_its_retries_and_fetches_no_record(sparkd, tmp_path):
+    output = sparkd("submit --wait --retries 1 --disconnect-timeout 60s --output out", "echo 1 >out; test $SPARKD_ATTEMPT = 2")
+    assert [path.name for path in tmp_path.iterdir()] == ["out"]
+    assert ".sparkd" not in "".join(sparkd(f"fetch {driver_of(output)}"))
+
+
+def test_a_write_waits_for_the_next_leader_and_a_stopped_worker_does_not_repeat_it(sparkd, cluster, tmp_path):
+    def submit(name, steps):
+        script = f"cd {tmp_path}; test $SPARKD_ATTEMPT = 1 || exit 0; : >{name}; {steps}; exec sleep 600"
+        driver = driver_of(sparkd("submit --memory 64m --disconnect-timeout 10m", script))
+        until((tmp_path / name).exists, 60, f"the start of {name}")
+        return driver
+
+    writer = submit("writer", f"until test -e go; do sleep 0.05; done; {RECORD_WRITE}; echo row >>orders")
+    reader = submit("reader", "true")
+    for master in cluster.ports.masters:
+        cluster.kill(master.name, restart=False)
+    (tmp_path / "go").touch()
+    until((cluster.work_dir("worker-1") / writer / "1/.sparkd-writes").read_text, 60, "the record")
+    assert not (tmp_path / "orders").exists()
+    cluster.start()
+    until((tmp_path / "orders").exists, 60, "the write")
+    cluster.kill(cluster.leader())
+    cluster.stop("worker-1")
+    cluster.start()
+    sparkd(f"status --wait {reader}")
+    assert "the worker was stopped" in (shown := sparkd(f"status --wait {writer}", code=1).out)
+    assert NOT_REPEATED[0] in shown
+    assert [cluster.client().driver(driver)["attempt"] for driver in (writer, reader)] == [1, 2]
+
+
+def test_a_lost_attempt_that_may_have_written_is_retried_only_with_repeat_writes(sparkd, cluster, tmp_path):
+    script = f"test $SPARKD_ATTEMPT = 2 || {{ : >{tmp_path}/started; exec sleep 600; }}"
+    driver = driver_of(sparkd("submit --memory 64m --retries 1", script))
+    until((tmp_path / "started").exists, 60, "the start")
+    cluster.kill("worker-1", restart=False)
+    until(lambda: "not responding" in sparkd(f"explain {driver}").out, 60, "the disconnection")
+    for selection in (driver, "--state RUNNING"):
+        assert f"--give-up --repeat-writes {driver}" in sparkd(f"kill --give-up {selection}", code=1).out
+    sparkd(f"kill --repeat-writes {driver}", code=2)
+    assert "the driver is retried" in sparkd(f"kill --give-up --repeat-writes {driver}").out
+    cluster.start()
+    sparkd(f"status --wait {driver}")
 
 
 def test_a_replacement_starts_after_a_graceful_stop_and_a_failover(sparkd, cluster, tmp_path):

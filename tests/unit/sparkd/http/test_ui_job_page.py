@@ -11,7 +11,7 @@ from ui_reading import page, request, visible
 
 from sparkd.core import events
 from sparkd.core.effects import Answer
-from sparkd.core.features import WORKER_FEATURES
+from sparkd.core.features import WORKER_FEATURES, WRITE_RECORDS
 from sparkd.core.schedule_records import Schedule
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.log_relay import Tail
@@ -78,6 +78,19 @@ def test_the_box_starts_with_the_exception(jobs: Jobs) -> None:
         "ValueError: could not convert string to float: '<12,50>' File \"orders.py\", line 5, in parse_amount"
         " return float(text) exit code 1"
     )
+
+
+@pytest.mark.parametrize(
+    ("options", "repeats"), [({"retries": 1}, True), ({"retries": 1, "disconnect_timeout_s": 600}, False), ({}, False)]
+)
+def test_the_give_up_button_says_whether_it_repeats_writes(jobs: Jobs, options: dict, repeats: bool) -> None:
+    jobs.handle(events.WorkerRegistered(WorkerInfo("w1", "spark84", 1, 2, 4096, features=(*WORKER_FEATURES, WRITE_RECORDS))))
+    driver_id = jobs.run(**options)
+    jobs.wait(70, heartbeats=False)
+    shown = jobs.page(driver_id)
+    assert 'name="giveUp"' in shown
+    assert ('name="repeatWrites"' in shown, "can write rows twice" in shown, ">Give up and repeat writes<" in shown) == 3 * (repeats,)
+    assert ("The job does not run again. If the worker" in shown) == (not options)
 
 
 def test_the_excerpt_keeps_only_the_underline_of_a_syntax_error() -> None:
