@@ -17,6 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import scala.collection.Iterator;
 import scala.collection.mutable.HashMap;
+import sparkd.common.Storage;
 
 /**
  * Reports a stream that writes state to a checkpoint that the driver does not share. If the stream's job runs again, the task fails.

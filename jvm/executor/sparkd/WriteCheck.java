@@ -11,6 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.spark.SparkEnv;
 import org.apache.spark.TaskContext;
+import sparkd.common.Storage;
 
 /**
  * Fails a task whose output the driver could not commit, because the path is on storage that the driver does not share.

@@ -11,8 +11,16 @@ from sparkd.shared import writes_jar
 
 pytestmark = pytest.mark.core
 
-SOURCES = sorted(ROOT.glob("jvm/tests/**/*.java"))
-TESTS = [f"{source.stem}.{name}" for source in SOURCES for name in re.findall(r"static void (test\w+)\(", source.read_text())]
+SOURCE_ROOT = ROOT / "jvm/tests"
+SOURCES = sorted(SOURCE_ROOT.rglob("*.java"))
+
+
+def list_tests(source):
+    class_name = ".".join(source.relative_to(SOURCE_ROOT).with_suffix("").parts)
+    return [f"{class_name}#{name}" for name in re.findall(r"static void (test\w+)\(", source.read_text())]
+
+
+TESTS = [test for source in SOURCES for test in list_tests(source)]
 
 
 @pytest.fixture(scope="module")

@@ -20,6 +20,7 @@ from polling import until
 from pyarrow.dataset import dataset
 from s3_jobs import APPENDED, append_twice, client_environment, install, kill_and_repeat_append, local_submit
 from unshared_cluster import UnsharedCluster
+from write_commands import find_wrong_cases
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 from sparkd.config import files
@@ -275,27 +276,10 @@ def test_the_recipes_for_a_repeated_job_write_each_day_once(spark, tmp_path):
     assert local_ids(tmp_path / "orders") == list(range(20))
 
 
-@with_table_formats
-def test_a_repeated_attempt_warns_about_each_append_that_it_cannot_compare(spark, tmp_path):
-    name = f"t{secrets.token_hex(4)}"
-    program = f"""
-rows = spark.range(10, numPartitions=1)
-rows.write.parquet("s3a://lake/data/{name}", mode="append")
-rows.write.save("{tmp_path}/delta", "delta", "append")
-rows.write.save("{tmp_path}/identified", "delta", "append", txnAppId="day", txnVersion=1)
-rows.write.save("{tmp_path}/overwritten", "delta", "overwrite")
-spark.sql("CREATE TABLE lake.shop.{name} (id BIGINT) USING iceberg")
-rows.writeTo("lake.shop.{name}").append()
-"""
-    notices = tmp_path / "notices"
-    attempt = {"SPARK_DRIVER_ID": "driver-1", "SPARKD_ATTEMPT": "2", "SPARKD_REPEATABLE": "1", "SPARKD_NOTICES_FILE": str(notices)}
-    run_locally(spark, program, tmp_path, attempt | {"PYTHONPATH": launch.PYTHON_SITE})
-
-    lines = notices.read_text().splitlines()
-    targets = [line.removeprefix("warning Attempt 2 appends to ").partition(",")[0] for line in lines]
-    assert targets == [f"s3a://lake/data/{name}", f"{tmp_path}/delta", f"lake.shop.{name}"]
-    assert all("Write each row once" in line for line in lines)
-    assert spark.s3.column(f"lake/data/{name}") == list(range(10))
+@all_versions
+def test_only_the_unrepeatable_writes_to_table_formats_need_a_record(spark, tmp_path):
+    formats = ["delta"] if spark.version == "4.3.0" else ["delta", "iceberg"]
+    assert find_wrong_cases(spark.home, client_environment(spark.home), tmp_path, *formats) == {}
 
 
 @with_table_formats

@@ -10,7 +10,6 @@ import org.apache.spark.sql.SparkSessionExtensions;
 import org.apache.spark.sql.SparkSessionExtensionsProvider;
 import org.apache.spark.sql.catalyst.expressions.Expression;
 import org.apache.spark.sql.catalyst.rules.Rule;
-import org.apache.spark.sql.catalyst.trees.TreeNode;
 import org.apache.spark.sql.catalyst.trees.TreeNodeTag;
 import org.apache.spark.sql.execution.ColumnarRule;
 import org.apache.spark.sql.execution.FileSourceScanExec;
@@ -18,8 +17,7 @@ import org.apache.spark.sql.execution.SparkPlan;
 import org.apache.spark.sql.execution.datasources.parquet.ParquetFileFormat;
 import org.apache.spark.sql.execution.datasources.v2.BatchScanExec;
 import scala.runtime.BoxedUnit;
-import sparkd.writes.Scala;
-import sparkd.writes.ScannedFiles;
+import sparkd.common.Scala;
 
 /**
  * Keeps a scan in Spark if Comet would return other results, or would bypass sparkd's checks. The operators above it then also stay there.
@@ -51,7 +49,7 @@ public class Fallbacks implements SparkSessionExtensionsProvider {
 
         @Override
         public SparkPlan apply(SparkPlan plan) {
-            List<SparkPlan> operators = nodesOf(plan);
+            List<SparkPlan> operators = Scala.nodesOf(plan);
             String planReason = findDifferingExpression(operators);
             for (SparkPlan operator : operators) {
                 if (operator instanceof FileSourceScanExec) {
@@ -89,7 +87,7 @@ public class Fallbacks implements SparkSessionExtensionsProvider {
     private static String findDifferingExpression(List<SparkPlan> operators) {
         List<Expression> expressions = new ArrayList<>();
         for (SparkPlan operator : operators) {
-            Scala.<Expression>callForList(operator, "expressions").forEach(root -> expressions.addAll(nodesOf(root)));
+            Scala.<Expression>callForList(operator, "expressions").forEach(root -> expressions.addAll(Scala.nodesOf(root)));
         }
         for (Expression expression : expressions) {
             String reason = Expressions.check(expression);
@@ -98,15 +96,6 @@ public class Fallbacks implements SparkSessionExtensionsProvider {
             }
         }
         return null;
-    }
-
-    private static <T extends TreeNode<T>> List<T> nodesOf(T tree) {
-        List<T> nodes = new ArrayList<>();
-        tree.foreach(node -> {
-            nodes.add(node);
-            return BoxedUnit.UNIT;
-        });
-        return nodes;
     }
 
     /** Comet does not convert a file scan that has a reason, and shows the reason in the extended plan. */

@@ -20,7 +20,7 @@ import org.apache.spark.sql.execution.datasources.parquet.ParquetOptions;
 import org.apache.spark.sql.internal.SessionState;
 import org.apache.spark.sql.types.DateType;
 import org.apache.spark.sql.types.TimestampType;
-import sparkd.writes.Scala;
+import sparkd.common.Scala;
 
 /**
  * Finds the Parquet files whose dates Spark converts from the Julian calendar. Comet reads them without the conversion.

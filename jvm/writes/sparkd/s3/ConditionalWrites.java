@@ -23,7 +23,7 @@ import org.apache.hadoop.io.IOUtils;
 import org.apache.hadoop.util.VersionInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import sparkd.writes.Switches;
+import sparkd.common.Switches;
 
 /**
  * Commits a Delta Lake version or a stream's batch with the header If-None-Match, so that only one writer succeeds.

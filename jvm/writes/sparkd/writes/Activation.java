@@ -5,6 +5,8 @@ import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FilterFileSystem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import sparkd.writes.staging.FileCommitter;
+import sparkd.writes.staging.ParquetCommitter;
 
 /**
  * Makes this jar's classes Hadoop's defaults in every JVM that has the jar on its class path.

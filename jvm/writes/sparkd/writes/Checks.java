@@ -25,6 +25,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import scala.Option;
 import scala.runtime.BoxedUnit;
+import sparkd.common.Attempt;
+import sparkd.common.Scala;
+import sparkd.writes.plans.FileWrites;
+import sparkd.writes.repetition.UnrepeatableWrites;
+import sparkd.writes.staging.AbandonedWrites;
+import sparkd.writes.staging.CommitProtocol;
+import sparkd.writes.staging.TableOverwrites;
+import sparkd.writes.streams.DriverCheckpoints;
 
 /**
  * Inspects each analyzed plan before Spark executes it.
@@ -41,6 +49,7 @@ public class Checks implements SparkSessionExtensionsProvider {
         if (context.isDefined()) {
             StockS3.replace(context.get().hadoopConfiguration());
         }
+        extensions.injectPostHocResolutionRule(TableOverwrites::new);
         extensions.injectCheckRule(session -> plan -> {
             plan.foreach(node -> {
                 try {
@@ -56,30 +65,29 @@ public class Checks implements SparkSessionExtensionsProvider {
     }
 
     private static void check(SparkSession session, LogicalPlan node) throws IOException {
-        if (node instanceof InsertIntoHadoopFsRelationCommand) {
-            prepareWrite(session, (InsertIntoHadoopFsRelationCommand) node);
-        } else if (node instanceof CreateDataSourceTableAsSelectCommand) {
-            prepareNewTable(session, ((CreateDataSourceTableAsSelectCommand) node).table());
-        } else if (node instanceof WriteToStream) {
-            DriverCheckpoints.check(session, (WriteToStream) node, Attempt.CURRENT);
-        } else if (node instanceof LogicalRelation && ((LogicalRelation) node).catalogTable().isDefined()) {
-            requireAccess(((LogicalRelation) node).catalogTable().get());
-        } else if (node instanceof HiveTableRelation) {
-            requireAccess(((HiveTableRelation) node).tableMeta());
+        if (node instanceof InsertIntoHadoopFsRelationCommand write) {
+            prepareWrite(session, write);
+        } else if (node instanceof CreateDataSourceTableAsSelectCommand create) {
+            prepareNewTable(session, create.table());
+        } else if (node instanceof WriteToStream stream) {
+            DriverCheckpoints.check(session, stream, Attempt.CURRENT);
+        } else if (node instanceof LogicalRelation relation && relation.catalogTable().isDefined()) {
+            requireAccess(relation.catalogTable().get());
+        } else if (node instanceof HiveTableRelation relation) {
+            requireAccess(relation.tableMeta());
         }
         if (node instanceof Command || node instanceof WriteToStream) {
             StockS3.warnIfSelected(session.sparkContext().hadoopConfiguration());
         }
-        UncheckedAppends.warnIfRepeated(session, node, Attempt.CURRENT);
+        if (node instanceof Command) {
+            UnrepeatableWrites.beforeCommand(session, node);
+        }
     }
 
     private static void prepareWrite(SparkSession session, InsertIntoHadoopFsRelationCommand write) throws IOException {
-        Path output = localPath(write.outputPath().toUri());
-        if (output == null) {
-            return;
-        }
         CommitProtocol.activate(session.sessionState().conf());
-        if (write.mode() == SaveMode.ErrorIfExists || write.mode() == SaveMode.Ignore) {
+        Path output = localPath(write.outputPath().toUri());
+        if (output != null && (write.mode() == SaveMode.ErrorIfExists || write.mode() == SaveMode.Ignore)) {
             AbandonedWrites.requireNoRemains(output, Attempt.CURRENT);
         }
     }
@@ -91,7 +99,7 @@ public class Checks implements SparkSessionExtensionsProvider {
             return;
         }
         boolean isManaged = table.storage().locationUri().isEmpty();
-        Path directory = localPath(isManaged ? catalog.defaultTablePath(table.identifier()) : table.location());
+        Path directory = localPath(FileWrites.directoryOfNewTable(catalog, table).toUri());
         if (directory != null && isManaged) {
             AbandonedWrites.requireNoRemains(directory, Attempt.CURRENT);
         } else if (directory != null) {
@@ -118,7 +126,7 @@ public class Checks implements SparkSessionExtensionsProvider {
     }
 
     /** Returns the path of a file: URL, or null for any other URL. */
-    static Path localPath(URI location) {
+    private static Path localPath(URI location) {
         return "file".equals(location.getScheme()) ? Paths.get(location.getPath()) : null;
     }
 }

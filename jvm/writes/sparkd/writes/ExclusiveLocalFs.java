@@ -14,6 +14,8 @@ import org.apache.hadoop.fs.FileAlreadyExistsException;
 import org.apache.hadoop.fs.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import sparkd.common.Attempt;
+import sparkd.common.Switches;
 import sparkd.warehouse.SharingRawFs;
 
 /**

@@ -1,6 +1,7 @@
 package sparkd.writes;
 
 import org.apache.hadoop.conf.Configuration;
+import sparkd.common.Attempt;
 
 /** Handles a job that names Hadoop's own S3 class in fs.s3a.impl. Many tutorials do that, although the value is only Hadoop's default. */
 final class StockS3 {
