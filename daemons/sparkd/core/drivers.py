@@ -538,7 +538,8 @@ def _retry_or_complete_driver(
         message = diagnosis.driver_memory_limit_message(
             message, driver.description.kind == "command", memory_sizes.driver_memory_sizes(cluster, driver)
         )
-    if is_retry_due and not final_notice:
+    # A blocked retry ends the job too, and its message names the written targets.
+    if is_retry_due and (not final_notice or writes.find_repetition_blocker(driver)):
         _retry_with_backoff(cluster, driver, now, f"it failed on worker {worker.id}: {message}")
         return
     cause = event if process.exit_code is None else f"{event}, exit code {to_java_exit_status(process.exit_code)}"

@@ -39,7 +39,9 @@ def has_unrecorded_spark_attempt(driver: Driver) -> bool:
 def start_record(driver: Driver, worker: Worker) -> None:
     """Prepare a driver's record for the attempt that is being launched on `worker`."""
     description = driver.description
-    if description.records_writes and WRITE_RECORDS in worker.info.features:
+    # A plain command with an unrecorded attempt may have started Spark. It keeps no record, so that its Spark writes are rejected.
+    can_record = WRITE_RECORDS in worker.info.features and not _has_unrecorded_past_attempt(driver)
+    if description.records_writes and can_record:
         unreported = None if description.waits_for_stored_writes else True
         driver.writes = replace(driver.writes or Writes(), unreported=unreported)
     elif description.records_writes or driver.writes is None:

@@ -90,8 +90,9 @@ def _assess_result(schedule: Schedule, result: Result) -> str:
         return NO
     if result.wrote in _ORDER:
         return result.wrote
-    # Stored by 0.8.0 or earlier: the leader recorded no writes.
-    return NO if _runs_plain_command(schedule) else UNRECORDED
+    # Stored by 0.8.0 or earlier: the leader recorded no writes. A plain command has used Spark if a later run has written.
+    uses_spark = not _runs_plain_command(schedule) or schedule.writes.has_written
+    return UNRECORDED if uses_spark else NO
 
 
 def _strongest(*values: str) -> str:

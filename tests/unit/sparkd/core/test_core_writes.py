@@ -9,7 +9,7 @@ from job_world import World
 from sparkd.core import events, stale_restore, writes
 from sparkd.core.effects import AckJournal, LaunchDriver
 from sparkd.core.features import DISCONNECT_TIMEOUTS, JOB_OPTIONS, WRITE_RECORDS
-from sparkd.core.values import REPEAT_WRITES_PROPERTY, ProcessRef, ProcessReport, StoredWrites, Usage, WorkerInfo, Writes
+from sparkd.core.values import REPEAT_WRITES_PROPERTY, Notices, ProcessRef, ProcessReport, StoredWrites, Usage, WorkerInfo, Writes
 
 OLD_FEATURES = (JOB_OPTIONS, DISCONNECT_TIMEOUTS)
 FEATURES = (*OLD_FEATURES, WRITE_RECORDS)
@@ -237,6 +237,24 @@ def test_a_spark_attempt_on_an_older_worker_counts_as_having_written(kind, expec
     end_attempt(world, job, **ENDS["failure"])
     assert world.at(job) == expected
     assert ("an older sparkd started it" in world.driver(job).message) == (kind != "command")
+
+
+def test_a_command_that_an_older_leader_has_started_is_retried_but_may_not_write():
+    world = World(features=FEATURES)
+    job = world.job(retries=2)
+    remove_stored_writes(world, job)
+    for worker in world.workers.values():
+        world.connect(worker)
+    for attempt in (2, 3):
+        end_attempt(world, job, **ENDS["failure"], writes=None if attempt == 2 else Writes())
+        assert (world.at(job), world.driver(job).writes) == (("RUNNING", attempt), None)
+
+
+def test_the_message_names_the_targets_after_a_final_notice(world):
+    job = world.job(retries=1)
+    usage = Usage(notices=Notices(("No checkpoint.",), final="No checkpoint."))
+    end_attempt(world, job, **ENDS["failure"], usage=usage, writes=Writes(("orders",)))
+    assert "it has begun to write to orders" in world.driver(job).message
 
 
 def test_a_retry_that_an_older_leader_has_queued_is_not_launched():

@@ -289,6 +289,9 @@ def test_a_stored_schedule_of_0_8(kind, is_written):
     killed_s = schedule.results[0].scheduled_s
     assert written_dates.select_written_times(schedule, [killed_s, *backfill.times_s]) == [killed_s] * is_written
 
+    after_a_write = replace(schedule, writes=replace(schedule.writes, has_written=True))
+    assert written_dates.select_written_times(after_a_write, [killed_s]) == [killed_s]
+
     queued = replace(schedule, backfills=(replace(backfill, times_s=(killed_s, *backfill.times_s)),))
     (checked,) = written_dates.skip_written_queued_runs(queued, 0).backfills
     assert checked.times_s == (backfill.times_s if is_written else (killed_s, *backfill.times_s))

@@ -11,7 +11,7 @@ import sparkd.writes.repetition.WriteRecord.Kind;
 
 class WriteRecordTest {
     static void testEachTargetHasOneLineAndEachKindIsRecordedAfterManyTargets(Path file) throws Exception {
-        WriteRecord record = new WriteRecord(Map.of("SPARKD_WRITES_FILE", file.toString()));
+        WriteRecord record = new WriteRecord(Map.of("SPARKD_WRITES_FILE", Files.createFile(file).toString()));
         for (int index = 0; index < 100; index++) {
             record.add(Kind.TRANSACTION, "table\n" + index / 2);
         }
@@ -23,12 +23,18 @@ class WriteRecordTest {
 
     static void testAWriteFailsUntilTheLeaderHasStoredItsKind(Path file) throws Exception {
         WriteRecord record = new WriteRecord(Map.of("SPARKD_WRITES_FILE", file.toString(), "SPARKD_WRITES_STORED", file.toString()));
+        Files.createFile(file);
         Files.createFile(Path.of(file + "-transaction"));
         record.add(Kind.TRANSACTION, "payments");
         assertFails("No leader has stored", () -> record.add(Kind.WRITE, "orders"));
         assertFails("No leader has stored", () -> record.add(Kind.WRITE, "orders"));
         Files.createFile(Path.of(file + "-write"));
         record.add(Kind.WRITE, "orders");
+    }
+
+    static void testADeletedFileIsNotReplacedByAHarmlessRecord(Path file) throws Exception {
+        new WriteRecord(Map.of("SPARKD_WRITES_FILE", file.toString())).add(Kind.TRANSACTION, "payments");
+        assertEquals(List.of("write payments"), Files.readAllLines(file));
     }
 
     static void testAWriteFailsIfItsRecordCannotBeStored(Path directory) throws Exception {

@@ -41,7 +41,7 @@ public final class UnrepeatableWrites {
         }
         if (write.isUnrepeatable() && write.stagedOutput() == null) {
             record(write);
-        } else {
+        } else if (write.stagedOutput() != null || write.effect() == Effect.REPLACES_ALL) {
             RUNNING.add(session.sparkContext(), command, write);
         }
     }

@@ -53,13 +53,16 @@ final class WriteRecord {
     }
 
     /** Records a write durably. If this method throws an exception, the write must not continue. */
-    synchronized void add(Kind kind, String target) throws IOException {
+    synchronized void add(Kind requestedKind, String target) throws IOException {
         if (rejection != null) {
             throw failure(target, rejection, null);
         }
+        // If the program has deleted the file, a new file must not claim that the earlier writes were harmless.
+        boolean isDeleted = !Files.exists(Path.of(file));
+        Kind kind = isDeleted ? Kind.WRITE : requestedKind;
         String kindName = kind.name().toLowerCase(Locale.ROOT);
         String line = kindName + " " + target.replaceAll("\\R", " ") + "\n";
-        if (!recordedKinds.contains(kind) || lines.size() < MAX_LINES && !lines.contains(line)) {
+        if (isDeleted || !recordedKinds.contains(kind) || lines.size() < MAX_LINES && !lines.contains(line)) {
             appendLine(line, target);
             lines.add(line);
             recordedKinds.add(kind);
