@@ -44,6 +44,11 @@ SCENARIOS = {
         "-s tests/lab/faults/test_dead_host.py",
         in_release_check=False,
     ),
+    "lost-writes": LabScenario(
+        "Cut a driver's power before and after its append to Parquet and Delta Lake",
+        "-s tests/lab/faults/test_lost_writes.py",
+        tools="check java connectors",
+    ),
     "running-work": LabScenario(
         "Rotate secrets, restart and restore the cluster while jobs run",
         "-s -x tests/lab/faults/test_running_work.py",

@@ -116,6 +116,12 @@ failing.createTempView("failing")
 record("failed partition", "warehouse/days", lambda: spark.sql("INSERT OVERWRITE days PARTITION (day=1) SELECT id FROM failing"))
 record("partition", "warehouse/days", lambda: spark.sql("INSERT OVERWRITE days PARTITION (day=1) SELECT id FROM range(5)"))
 record("failed insertInto", "warehouse/days", lambda: failing.selectExpr("id", "7").write.insertInto("days", overwrite=True))
+spark.conf.set("spark.sql.sources.partitionOverwriteMode", "dynamic")
+for case, frame in (("failed saveAsTable", failing), ("saveAsTable", rows.limit(3))):
+    writer = frame.selectExpr("7 AS day", "id").write.partitionBy("day").mode("overwrite")
+    record(case, "warehouse/days", partial(writer.saveAsTable, "days"))
+record("saveAsTable with other columns", "warehouse/days", lambda: rows.limit(4).write.saveAsTable("days", mode="overwrite"))
+spark.conf.unset("spark.sql.sources.partitionOverwriteMode")
 
 overwrite("appended", rows.limit(7))
 five = spark.range(5, numPartitions=1)

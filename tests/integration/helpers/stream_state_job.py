@@ -3,7 +3,6 @@
 import json
 import sys
 
-from pyspark.errors import StreamingQueryException
 from pyspark.sql import SparkSession
 
 shared, private = sys.argv[1:]
@@ -16,7 +15,7 @@ def run(name, checkpoints, sink="json"):
     writer = rows.writeStream.queryName(name).format(sink).option("checkpointLocation", f"{checkpoints}/{name}")
     try:
         writer.trigger(availableNow=True).start(f"{shared}/{name}-output").awaitTermination()
-    except StreamingQueryException as error:
+    except Exception as error:
         return str(error)
     return (spark.table(name) if sink == "memory" else spark.read.json(f"{shared}/{name}-output")).count()
 

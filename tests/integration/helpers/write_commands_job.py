@@ -3,6 +3,8 @@
 Each case states the target that the rejection must name, or None if the write is repeatable. The job prints its results as JSON.
 """
 
+# ruff: noqa: S608 The statements contain only constants.
+
 import contextlib
 import json
 import os
@@ -17,8 +19,9 @@ OPT_OUT = "spark.ha.skipRepeatedAppends"
 base = Path(sys.argv[1])
 groups = sys.argv[2:]
 builder = SparkSession.builder.config("spark.sql.warehouse.dir", base / "warehouse").config("spark.sql.shuffle.partitions", 1)
-builder = builder.config("spark.databricks.delta.snapshotPartitions", 1)
+builder = builder.config("spark.databricks.delta.snapshotPartitions", 1).config("hive.exec.dynamic.partition.mode", "nonstrict")
 spark = (builder.enableHiveSupport() if "hive" in groups else builder).getOrCreate()
+spark.sparkContext.setLogLevel("OFF")
 rows = spark.range(10, numPartitions=1).selectExpr("id", "id * 10 AS amount", "int(id % 2) AS day")
 rows.createTempView("new_rows")
 results = {}
@@ -116,6 +119,10 @@ def saved_tables(name, file_format, label):
     expect(f"{label}_append", "saveAsTable that creates", lambda: writer.saveAsTable(f"{name}_append", mode="append"))
     create_table(f"{name}_saved", f"USING {file_format}")
     expect(f"{label}_saved", "saveAsTable that appends", lambda: writer.saveAsTable(f"{name}_saved", mode="append"))
+    if not spark.version.startswith(("3.", "4.0")):
+        with contextlib.suppress(Exception):
+            rows.where("assert_true(id < 0) IS NULL").write.saveAsTable(f"{name}_saved", file_format, "overwrite")
+        expect_rows(10, "failed saveAsTable", spark.table(f"{name}_saved"))
     expect(None, "saveAsTable that replaces", lambda: writer.saveAsTable(f"{name}_saved", mode="overwrite"))
     expect(None, "saveAsTable after an overwrite", lambda: writer.saveAsTable(f"{name}_saved", mode="append"))
     expect_rows(20, "overwrite and append", spark.table(f"{name}_saved"))
@@ -147,6 +154,7 @@ def tables():
 
 def hive():
     table_commands("text", "STORED AS TEXTFILE", "spark_catalog.default.text")
+    saved_tables("in_hive", "parquet", "spark_catalog.default.in_hive")
     (base / "loaded").write_text("1\n")
     expect("spark_catalog.default.text", f"LOAD DATA LOCAL INPATH '{base}/loaded' INTO TABLE text PARTITION (day = 1)")
 
@@ -169,6 +177,7 @@ def delta():
     label = "spark_catalog.default.payments"
     table_commands("payments", "USING delta", label)
     saved_tables("payments", "delta", label)
+    saved_tables("beside_delta", "parquet", "spark_catalog.default.beside_delta")
     row_changes("payments", "delta", label)
     path = f"{base}/delta"
     rows.write.option(OPT_OUT, "false").save(path, "delta", partitionBy="day")

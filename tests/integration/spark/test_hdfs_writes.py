@@ -1,15 +1,17 @@
-"""Retried and overlapping appends to a real HDFS on loopback keep every row once."""
+"""Retried, failed and overlapping writes to a real HDFS on loopback keep the right rows."""
 
 import signal
 import subprocess
 
 import pytest
 from data_servers import running
+from helper_files import HELPERS
 from project import script
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import jdk_program
 
+from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar
 from sparkd.up import free_ports
 
@@ -85,19 +87,29 @@ def hdfs(tmp_path_factory):
 @pytest.mark.parametrize("line", ["4.3", "3.5"])
 def test_retried_and_overlapping_appends_keep_every_row_once(hdfs, tmp_path, line):
     (tmp_path / "job.py").write_text(PROGRAM)
-    notices = tmp_path / "notices"
+    record = tmp_path / "record"
     environ = writes_jar.add_to_class_path(environment(home_of(line), tmp_path / "conf"))
-    environ |= {"SPARK_DRIVER_ID": "driver-1", "SPARKD_REPEATABLE": "1", "SPARKD_NOTICES_FILE": str(notices)}
+    environ |= {"SPARK_DRIVER_ID": "driver-1", "SPARKD_WRITES_FILE": str(record)}
     command = [home_of(line) / "bin/spark-submit", "--master", "local[4]", "--conf", "spark.ui.enabled=false"]
     command += ["--conf", "spark.sql.extensions=sparkd.writes.Checks", "job.py", f"{hdfs}/{line}"]
     for attempt, exit_code in ((1, -signal.SIGKILL), (2, 0)):
         environ["SPARKD_ATTEMPT"] = str(attempt)
         done = subprocess.run(command, cwd=tmp_path, env=environ, capture_output=True, text=True, timeout=2 * MARGIN_S)
         assert done.returncode == exit_code, done.stdout[-3000:] + done.stderr[-3000:]
+        assert record.exists() == (attempt == 2), "only a commit needs a record"
 
     assert [line for line in done.stdout.splitlines() if line.startswith("RESULT")] == [
         "RESULT parquet 1000 1000 _SUCCESS part=0 part=1",
         "RESULT json 1000 1000 _SUCCESS part=0 part=1",
         "RESULT parquet-overlapping 2000 2000 _SUCCESS part=0 part=1",
     ]
-    assert f"Attempt 2 appends to {hdfs}/{line}/json" in notices.read_text()
+    assert f"write {hdfs}/{line}/json" in record.read_text().splitlines()
+
+
+@pytest.mark.parametrize("line", ["4.3", "3.5"])
+def test_a_failed_overwrite_keeps_the_old_rows(hdfs, tmp_path, line):
+    environ = writes_jar.add_to_class_path(environment(home_of(line), tmp_path / "conf")) | {"PYTHONPATH": launch.PYTHON_SITE}
+    command = [home_of(line) / "bin/spark-submit", "--master", "local[2]", "--conf", "spark.ui.enabled=false"]
+    command += [HELPERS / "remote_overwrites_job.py", f"{hdfs}/overwrites-{line}"]
+    done = subprocess.run(command, cwd=tmp_path, env=environ, capture_output=True, text=True, timeout=2 * MARGIN_S)
+    assert "All overwrites had the right rows." in done.stdout, done.stdout[-3000:] + done.stderr[-3000:]

@@ -103,7 +103,7 @@ def test_a_job_that_runs_again_cannot_keep_state_in_an_unshared_checkpoint(tmp_p
         files = {"main.py": (HELPERS / "stream_state_job.py").read_text()}
         found = json.loads(submit(cluster, files, "--retries", "1", "--", cluster.shared, cluster.private).stdout)
     error = found.pop("private")
-    assert f"{cluster.private}/private is not shared" in error and "scheduled, supervised or retried" in error
+    assert f"{cluster.private}/private is on a disk that this host does not export" in error and "scheduled, supervised or retried" in error
     assert found == {"shared": 100, "memory": 100, "unchecked": 100}
 
 

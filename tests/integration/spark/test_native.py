@@ -29,22 +29,20 @@ NATIVE_QUERIES = {
     *("parquet", "join", "s3", "iceberg", "converted delta", "gregorian dates", "legacy file without dates", "foreign dates"),
     *("UTC", "dates in Berlin", "signed zeros", "grouped zeros"),
 }
-#: The first attempt is killed after its appends. The two cached inputs have equal rows, so only their files distinguish the appends.
+#: The first attempt is killed after its overwrites, and the second after its append.
 APPENDS = """
 import os, signal, sys
 from pyspark.sql import SparkSession
 
 base = sys.argv[1]
-attempt = os.environ["SPARKD_ATTEMPT"]
 spark = SparkSession.builder.config("spark.sql.shuffle.partitions", "2").getOrCreate()
-for name in "12":
-    spark.range(1000, numPartitions=2).write.parquet(f"{base}/input-{name}", mode="ignore")
-rows = spark.read.parquet(f"{base}/input-1").distinct()
+spark.range(1000, numPartitions=2).write.parquet(f"{base}/input", mode="overwrite")
+rows = spark.read.parquet(f"{base}/input").distinct()
 assert "CometHashAggregate" in rows._jdf.queryExecution().executedPlan().toString()
-rows.write.parquet(f"{base}/repeated", mode="append")
-spark.read.parquet(f"{base}/input-{attempt}").cache().write.parquet(f"{base}/consumed", mode="append")
-if attempt == "1":
-    os.kill(os.getpid(), signal.SIGKILL)
+rows.write.parquet(f"{base}/replaced", mode="overwrite")
+if os.environ["SPARKD_ATTEMPT"] != "1":
+    rows.cache().write.parquet(f"{base}/appended", mode="append")
+os.kill(os.getpid(), signal.SIGKILL)
 """
 
 
@@ -64,9 +62,10 @@ def running_cluster(directory, home, properties=None):
         yield cluster
 
 
-def run(cluster, program, *arguments):
+def run(cluster, program, *arguments, exit_code=0):
     """Run a job, and return the last line of its output."""
-    return "".join(submit(cluster, {"main.py": program}, "--cores", str(CORES), *arguments).stdout.splitlines()[-1:])
+    done = submit(cluster, {"main.py": program}, "--cores", str(CORES), *arguments, exit_code=exit_code)
+    return "".join(done.stdout.splitlines()[-1:])
 
 
 def test_native_and_ordinary_jobs_have_the_same_results(tmp_path, home):
@@ -95,16 +94,16 @@ def test_native_and_ordinary_jobs_have_the_same_results(tmp_path, home):
     assert "may have dates of the legacy calendar" in native["queries"]["legacy filter"]["explained"]
 
 
-def test_a_retried_native_append_has_each_row_once(tmp_path, home):
+def test_a_native_job_is_retried_only_until_it_appends(tmp_path, home):
     from pyarrow.dataset import dataset
 
     with running_cluster(tmp_path, home) as cluster:
-        run(cluster, APPENDS, "--native", "--retries", "1", "--", cluster.shared)
+        run(cluster, APPENDS, "--native", "--retries", "2", "--", cluster.shared, exit_code=137)
         (driver,) = cluster.client().drivers()
 
-    tables = {name: sorted(dataset(cluster.shared / name).to_table()["id"].to_pylist()) for name in ("repeated", "consumed")}
+    tables = {name: sorted(dataset(cluster.shared / name).to_table()["id"].to_pylist()) for name in ("replaced", "appended")}
     assert driver["attempt"] == 2
-    assert tables == {"repeated": list(range(1000)), "consumed": sorted([*range(1000)] * 2)}
+    assert tables == {"replaced": list(range(1000)), "appended": list(range(1000))}
 
 
 @pytest.mark.parametrize("has_service", [False, True], ids=["executors", "shuffle service"])

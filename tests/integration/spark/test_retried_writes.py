@@ -2,7 +2,6 @@
 
 import json
 import os
-import subprocess
 
 import pytest
 from data_servers import block
@@ -15,39 +14,6 @@ from unshared_cluster import UnsharedCluster
 CORES = 4
 all_versions = pytest.mark.parametrize("cluster", ["4.3", "3.5"], indirect=True)
 
-APPENDED_ROWS = {
-    "same_rows": 1000,
-    "crash_in_commit": 1000,
-    "missing_rows_after_crash_in_commit": 1000,
-    "with_timestamp": 1000,
-    "start_log": 2,
-    "only_missing_rows": 1000,
-    "anti_join": 1000,
-    "two_appends": 1000,
-    "other_order": 300,
-    "equal_loop": 300,
-    "equal_input_files": 200,
-    "equal_input_partitions": 200,
-    "downloaded_input": 100,
-    "uploaded_input": 100,
-    "intermediate_result": 100,
-    "reused_result": 100,
-    "chain_of_tables": 100,
-    "equal_files_through_one_directory": 200,
-    "overwrite_and_append": 200,
-    "static_overwrites": 200,
-    "deleted_files": 100,
-    "foreach_batch": 200,
-    "opt_out": 200,
-    "csv": 100,
-    "json": 100,
-    "orc": 100,
-    "own_location": 200,
-    "new pretty json": 200,
-    "new json with a map": 200,
-    "new csv with weekdays": 200,
-}
-XML_ROWS = {"new xml": 200, "xml": 100}
 #: A part of each case's error, and the table's rows afterwards.
 FAILED_WRITES = {
     "retried default": ("", 1000),
@@ -67,6 +33,9 @@ FAILED_WRITES = {
     "partition": ("", 505),
     "failed insertInto": ("is not true", 505),
     "append during overwrite": ("", 1005),
+    "failed saveAsTable": ("is not true", 505),
+    "saveAsTable": ("", 3),
+    "saveAsTable with other columns": ("", 4),
     "two overwrites": ("Another overwrite", 5),
 }
 
@@ -79,6 +48,22 @@ spark = SparkSession.builder.getOrCreate()
 source = spark.readStream.schema("id LONG").csv(f"{base}/landing").writeStream.trigger(availableNow=True)
 source.start(format="memory", queryName="exempt", checkpointLocation="memory").awaitTermination()
 source.start(f"{base}/{table}", "parquet", checkpointLocation=checkpoint).awaitTermination()
+"""
+#: Starts a stream without state for each checkpoint in the arguments, and prints the result.
+BATCH_STREAMS = """
+import sys
+from pyspark.sql import SparkSession
+
+base = sys.argv[1]
+spark = SparkSession.builder.getOrCreate()
+for checkpoint in sys.argv[2:]:
+    writer = spark.readStream.schema("id LONG").csv(f"{base}/landing").writeStream.trigger(availableNow=True)
+    writer = writer.foreachBatch(lambda batch, _: batch.write.parquet(f"{base}/batches", mode="append"))
+    try:
+        writer.start(**({"checkpointLocation": checkpoint} if checkpoint else {})).awaitTermination()
+        print("started")
+    except Exception as error:
+        print(*str(error).splitlines()[:2])
 """
 KILLED_IN_LAST_TASK = """
 import os, signal, sys, threading, time
@@ -97,14 +82,20 @@ if os.environ["SPARKD_ATTEMPT"] == "1":
     os.kill(os.getpid(), signal.SIGKILL)
 rows.write.parquet(str(table), "append")
 """
-#: The arguments are the table, and the number of rows for each attempt.
-KILLED_AFTER_APPEND = """
+#: The first attempt is killed after it has created the table. Stock Spark would append the rows again.
+CREATES_OR_APPENDS = """
 import os, signal, sys
 from pyspark.sql import SparkSession
 
-attempt = int(os.environ["SPARKD_ATTEMPT"])
-SparkSession.builder.getOrCreate().range(int(sys.argv[1 + attempt])).write.parquet(sys.argv[1], "append")
-if attempt == 1:
+spark = SparkSession.builder.config("spark.sql.warehouse.dir", sys.argv[1]).getOrCreate()
+if os.path.exists(f"{sys.argv[1]}/orders"):
+    spark.sql(f"CREATE TABLE orders USING parquet LOCATION '{sys.argv[1]}/orders'")
+rows = spark.range(1000, numPartitions=1)
+if spark.catalog.tableExists("orders"):
+    rows.write.saveAsTable("orders", mode="append")
+else:
+    rows.write.saveAsTable("orders")
+if os.environ["SPARKD_ATTEMPT"] == "1":
     os.kill(os.getpid(), signal.SIGKILL)
 """
 #: A Derby database on the shared directory is the lasting catalog.
@@ -116,7 +107,7 @@ from pyspark.sql import SparkSession, functions
 base = Path(sys.argv[1])
 builder = SparkSession.builder.enableHiveSupport().config("spark.sql.warehouse.dir", base)
 spark = builder.config("spark.hadoop.javax.jdo.option.ConnectionURL", f"jdbc:derby:{base}/catalog;create=true").getOrCreate()
-spark.range(100).write.saveAsTable("created", mode="append")
+spark.range(100).write.saveAsTable("replaced", mode="overwrite")
 spark.sql("CREATE TABLE IF NOT EXISTS hive (id LONG) STORED AS TEXTFILE")
 spark.sql("CREATE TABLE IF NOT EXISTS orders (id LONG, day STRING) USING parquet PARTITIONED BY (day)")
 
@@ -129,15 +120,15 @@ rows = spark.range(1000, numPartitions=2)
 if os.environ["SPARKD_ATTEMPT"] == "1":
     replace_day(spark.range(7), "2027-01-01")
     never_ends = rows.where("id < 999 OR java_method('java.lang.Thread', 'sleep', id * 1000) IS NULL")
-    threading.Thread(target=never_ends.write.insertInto, args=["hive"]).start()
+    threading.Thread(target=never_ends.write.insertInto, args=["hive", True]).start()
     threading.Thread(target=replace_day, args=[never_ends, "2027-01-02"]).start()
-    while len([*base.glob("hive/.hive-staging*/*/_temporary/*/task_*"), *base.glob("orders/.spark-staging-*/_temporary/*/task_*")]) < 2:
+    while len([*base.glob("hive/.hive-staging*/*/_temporary/*/task_*"), *base.glob("orders/_temporary/*/task_*")]) < 2:
         time.sleep(0.1)
     os.kill(spark._jvm.ProcessHandle.current().pid(), signal.SIGKILL)
     os.kill(os.getpid(), signal.SIGKILL)
-rows.write.insertInto("hive")
+rows.write.insertInto("hive", overwrite=True)
 replace_day(rows, "2027-01-02")
-print(*(spark.table(name).count() for name in ("created", "hive", "orders")))
+print(*(spark.table(name).count() for name in ("replaced", "hive", "orders")))
 """
 
 
@@ -164,57 +155,34 @@ def ids(table):
     return sorted(dataset(table).to_table(columns=["id"])["id"].to_pylist())
 
 
-@pytest.mark.parametrize("cluster", ["4.3"], indirect=True)
-def test_a_retry_skips_a_committed_append_and_the_status_names_it(cluster):
-    table = cluster.shared / "table"
-    done, driver = run(cluster, KILLED_AFTER_APPEND, "--retries", "2", "--", table, "1000", "1000")
+@pytest.mark.parametrize("cluster", ["4.3", pytest.param("3.5", marks=pytest.mark.gate)], indirect=True)
+def test_a_job_that_has_created_its_table_is_not_repeated(cluster):
+    options = ["--retries", "2", "--disconnect-timeout", "2m"]
+    done, driver = run(cluster, CREATES_OR_APPENDS, *options, "--", cluster.shared, exit_code=137)
 
-    assert (driver["state"], driver["attempt"], ids(table)) == ("FINISHED", 2, list(range(1000)))
-    (notice,) = driver["notices"]
-    assert f"Skipped an append of 1000 rows to {table}" in notice
-    assert "spark.ha.skipRepeatedAppends=false" in notice
-    assert notice in done.stderr
-    assert all(file.parent == table for file in table.rglob("*.parquet")), "a recursive pattern selects no skipped file"
-
-    (skipped,) = table.glob("_skipped-*")
-    recovery = block("Repeated appends", "sh", {"_skipped-NUMBER-N": skipped.name}, "reference/writes.md")
-    subprocess.run(["sh", "-c", recovery], cwd=table, check=True)
-    assert ids(table) == sorted([*range(1000)] * 2)
+    assert (driver["state"], driver["attempt"], ids(cluster.shared / "orders")) == ("FAILED", 1, list(range(1000)))
+    assert "it has begun to write to spark_catalog.default.orders" in done.stderr
+    assert "--repeat-writes" in done.stderr
 
 
 @pytest.mark.gate
 @all_versions
-def test_ordinary_programs_have_the_right_rows_after_a_retry(cluster, request):
-    done, driver = run(cluster, (HELPERS / "retried_appends_job.py").read_text(), "--retries", "1", "--", cluster.shared)
-
-    has_xml = request.node.callspec.params["cluster"] != "3.5"
-    assert (driver["attempt"], json.loads(done.stdout.splitlines()[-1])) == (2, APPENDED_ROWS | (XML_ROWS if has_xml else {}))
-    # These warnings must not be displaced by the many skipped appends.
-    status = "\n".join(driver["notices"])
-    assert "deleted_files may repeat rows, because files that attempt 1 appended there no longer exist" in status
-    assert "own_location.table with its own LOCATION" in status
-    assert "pretty may repeat rows, because its format or its columns cannot be compared" in status
+def test_a_job_that_handles_its_own_restart_publishes_every_write(cluster):
+    _, driver = run(cluster, CREATES_OR_APPENDS, "--retries", "2", "--repeat-writes", "--", cluster.shared)
+    assert (driver["attempt"], ids(cluster.shared / "orders")) == (2, sorted([*range(1000)] * 2))
 
 
 @pytest.mark.gate
 @all_versions
-def test_an_append_that_overlaps_an_earlier_attempt_fails_without_further_retries(cluster):
-    table = cluster.shared / "table"
-    _, driver = run(cluster, KILLED_AFTER_APPEND, "--retries", "3", "--", table, "100", "150", exit_code=1)
-
-    assert (driver["state"], driver["attempt"], ids(table)) == ("FAILED", 2, list(range(100)))
-    assert f"An append to {table} was not published" in driver["message"]
-
-
-@pytest.mark.gate
-@all_versions
-def test_failed_and_killed_writes_keep_the_old_rows_and_block_no_retry(cluster):
+def test_failed_and_killed_writes_keep_the_old_rows_and_block_no_retry(cluster, request):
     done, driver = run(cluster, (HELPERS / "failed_writes_job.py").read_text(), "--retries", "1", "--", cluster.shared)
     results = json.loads(done.stdout.splitlines()[-1])
 
-    (notice,) = driver["notices"]
-    assert f"Attempt 2 overwrites {cluster.shared}/orders/day=2027-01-02 with a query that reads that directory" in notice
-    for case, (cause, rows) in FAILED_WRITES.items():
+    expected = dict(FAILED_WRITES)
+    if request.node.callspec.params["cluster"] == "3.5":  # This version drops the table before any plan exists.
+        expected["failed saveAsTable"] = ("is not true", 0)
+    assert (driver["attempt"], driver["notices"]) == (2, [])
+    for case, (cause, rows) in expected.items():
         error, count = results[case]
         assert (count, bool(error), cause in error) == (rows, bool(cause), True), f"{case}: {error[:3000]}"
 
@@ -226,10 +194,7 @@ def test_tables_of_a_lasting_catalog_have_the_right_rows_after_a_retry(cluster):
     done, driver = run(cluster, CATALOG, "--retries", "1", "--", cluster.shared, recipe)
 
     assert (driver["attempt"], done.stdout.splitlines()[-1]) == (2, "100 1000 1007")
-    assert [*cluster.shared.glob("*/.hive-staging*"), *cluster.shared.glob("*/.spark-staging-*")] == []
-    unchecked, skipped = driver["notices"]
-    assert f"Skipped an append of 100 rows to {cluster.shared}/created" in skipped
-    assert "Attempt 2 appends to the Hive table spark_catalog.default.hive" in unchecked
+    assert [*cluster.shared.glob("*/.hive-staging*"), *cluster.shared.glob("*/_temporary*")] == []
 
 
 @pytest.mark.gate
@@ -255,10 +220,24 @@ def test_a_stream_never_loses_rows_through_a_relative_checkpoint(cluster):
 
     (base / "landing/b.csv").write_text("".join(f"{number}\n" for number in range(100, 150)))
     done, _ = run(cluster, STREAM, "--", base, "checkpoint", "table", exit_code=1)
-    assert "already has batches that this checkpoint lacks" in done.stderr
+    assert "already has batches that the checkpoint" in done.stderr
     _, retried = run(cluster, STREAM, "--retries", "2", "--", base, "checkpoint", "new", exit_code=1)
     assert (retried["attempt"], "scheduled, supervised or retried" in retried["message"]) == (1, True)
     assert ids(base / "table") == list(range(100))
 
     _, shared = run(cluster, STREAM, "--retries", "2", "--", base, base / "checkpoint", "new")
     assert (shared["notices"], ids(base / "new")) == ([], list(range(150)))
+
+
+@pytest.mark.gate
+@all_versions
+def test_a_stream_that_runs_again_needs_a_checkpoint_that_other_workers_find(cluster):
+    base = cluster.shared
+    (base / "landing").mkdir()
+    (base / "landing/a.csv").write_text("".join(f"{number}\n" for number in range(100)))
+    done, _ = run(cluster, BATCH_STREAMS, "--supervise", "--", base, base / "checkpoint", cluster.private / "checkpoint", "")
+
+    shared, private, temporary = done.stdout.splitlines()
+    assert (shared, ids(base / "batches")) == ("started", list(range(100)))
+    assert "is on a disk that this host does not export" in private
+    assert "The stream has no checkpointLocation" in temporary

@@ -32,7 +32,7 @@ pytestmark = pytest.mark.usefixtures("orphans")
 all_versions = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4", "4.3.0"], indirect=True)
 with_table_formats = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4"], indirect=True)
 oldest_and_newest = pytest.mark.parametrize("spark", ["3.5.10", "4.3.0"], indirect=True)
-REPEATABLE_RECIPES = ("Overwrite one partition", "Identify a Delta Lake transaction")
+REPEATABLE_RECIPES = ("Overwrite one partition", "Replace a day in Delta Lake")
 SESSION = """
 import os
 from pyspark.sql import SparkSession
@@ -268,12 +268,24 @@ def test_a_supervised_delta_stream_on_s3_has_each_row_once_although_its_old_atte
 @oldest_and_newest
 def test_the_recipes_for_a_repeated_job_write_each_day_once(spark, tmp_path):
     writes = [block(heading, "python").replace("/srv/shared/data", str(tmp_path)) for heading in REPEATABLE_RECIPES]
-    # The last run repeats a day that precedes the newest day.
-    days = [("2027-01-02", 10), ("2027-01-02", 10), ("2027-01-01", 0), ("2027-01-02", 10)]
-    program = [f"day = {day!r}\nrows = spark.range({start}, {start + 10})\n{''.join(writes)}" for day, start in days]
+    # The second run corrects its day. The last run repeats a day that precedes the newest day.
+    days = [("2027-01-02", 990), ("2027-01-02", 10), ("2027-01-01", 0), ("2027-01-02", 10)]
+    program = ["from pyspark.sql import functions"]
+    program += [f"day = {day!r}\nrows = spark.range({start}, {start + 10})\n{''.join(writes)}" for day, start in days]
     program.append(f"print(sorted(row.id for row in spark.read.format('delta').load('{tmp_path}/payments').collect()))")
     assert json.loads(run_locally(spark, "\n".join(program), tmp_path).splitlines()[-1]) == list(range(20))
     assert local_ids(tmp_path / "orders") == list(range(20))
+
+
+@oldest_and_newest
+def test_only_an_append_to_delta_lake_is_identified_by_its_transaction(spark, tmp_path):
+    program = f"""
+for file_format in ("delta", "parquet"):
+    spark.range(10).write.save(f"{tmp_path}/{{file_format}}", file_format, "append", txnAppId="day", txnVersion=1)
+"""
+    (tmp_path / "record").touch()
+    run_locally(spark, program, tmp_path, {"SPARKD_WRITES_FILE": f"{tmp_path}/record", "PYTHONPATH": launch.PYTHON_SITE})
+    assert (tmp_path / "record").read_text().splitlines() == [f"transaction {tmp_path}/delta", f"write {tmp_path}/parquet"]
 
 
 @all_versions

@@ -113,8 +113,6 @@ def expect_every_occurrence(lab, runs, first_s):
             assert any(driver["submitted_ms"] < 1000 * missed_s < driver["ended_ms"] for driver in drivers), one
     assert listed == list(range(first_s, listed[-1] + 1, PERIOD_S))
     assert sum(driver["attempt"] > 1 for driver in drivers) >= 2, "the power cuts must have interrupted their runs"
-    notices = [notice for driver in drivers for notice in lab.client.driver(driver["id"]).get("notices", ())]
-    assert sum(notice.startswith("Skipped an append") for notice in notices) >= 2, notices
     print("Attempts of the runs:", [driver["attempt"] for driver in drivers])
 
 

@@ -121,6 +121,9 @@ def test_work_continues_through_an_upgrade_with_an_unchanged_inventory(lab, work
     assert workload.records() == records
     assert workload.jvms() == jvms and any(jvms.values())
     workload.stop_client_mode_stream()
+    assert "the job is not repeated" in workload.expect_that_an_append_is_not_repeated(workload.appending, "old-append")
+    message = workload.expect_that_an_append_is_not_repeated(workload.start_append("new-append"), "new-append")
+    assert "it has begun to write to /srv/shared/jobs/new-append/rows" in message
 
     lab.play("playbooks/drain.yml", "-e", f"drain={LARGE_HOST} drain_undo=true")
     until(lambda: workload.state(workload.retried) == workload.state(workload.project) == "FINISHED", "the queued jobs")

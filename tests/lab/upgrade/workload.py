@@ -24,7 +24,7 @@ def installed_sparkd(lab):
 
 
 class Workload:
-    """A finished job, a queued retry, a queued project, two running streams and a backup, all created with the checkout `previous`.
+    """A finished job, a queued retry, a queued project, two streams, a backup and a job that has appended, all from `previous`.
 
     One stream runs in cluster mode from ada's client bundle. The other runs in client mode from bob's shell on a host.
     """
@@ -45,6 +45,7 @@ class Workload:
         self.expect_that_the_stream_continues()
         self.expect_new_rows("client-mode")
         lab.play("playbooks/backup.yml", "-e", f"backup_file={self.backup}", checkout=previous)
+        self.appending = self.start_append("old-append")
 
     def submit(self, *arguments):
         return self.lab.submit(*arguments, cwd=PROJECT, checkout=self.previous)
@@ -62,6 +63,24 @@ class Workload:
             (self.directory / "fail").touch()
             drain.result()
         return driver_id
+
+    def start_append(self, name):
+        """Start a job with a retry, and wait until it has appended its rows."""
+        directory = self.lab.shared_directory(f"jobs/{name}")
+        program = ["--working-dir", ".", "--py", "append.py", "--", f"/srv/shared/jobs/{name}", "json", "after"]
+        driver_id = self.submit("--retries", "1", *ONE_CORE, *program)
+        until((directory / "paused").exists, "the append")
+        return driver_id
+
+    def expect_that_an_append_is_not_repeated(self, driver_id, name):
+        """Let a job of `start_append` fail, and return its message."""
+        (self.directory / name / "fail").touch()
+        until(lambda: self.lab.client.driver(driver_id)["ended_ms"], "the job to end")
+        driver = self.lab.client.driver(driver_id)
+        assert (driver["state"], driver["attempt"]) == ("FAILED", 1)
+        self.expect_batch_rows(name, 1000)
+        print(driver["message"])
+        return driver["message"]
 
     def start_client_mode_stream(self):
         directory = self.lab.shared_directory("client-mode")
@@ -101,9 +120,9 @@ class Workload:
         self.lab.shared_directory(f"jobs/{name}")
         return self.submit(*options, "--working-dir", ".", "--py", "load.py", "--", f"/srv/shared/jobs/{name}")
 
-    def expect_batch_rows(self, name):
+    def expect_batch_rows(self, name, count=100_000):
         lines = [line for path in self.directory.glob(f"{name}/rows/part-*") for line in path.read_text().splitlines()]
-        assert sorted(json.loads(line)["value"] for line in lines) == list(range(100_000))
+        assert sorted(json.loads(line)["value"] for line in lines) == list(range(count))
 
     def expect_that_a_batch_runs(self, name):
         # --follow puts the log of a failed driver into the test report, which outlives the hosts.

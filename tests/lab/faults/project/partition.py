@@ -1,4 +1,4 @@
-"""partition.py DIRECTORY TIME: add 100,000 numbers for a scheduled time with two plain appends. The second takes at least 20 s."""
+"""partition.py DIRECTORY TIME: write 100,000 numbers for a scheduled time with an overwrite and an append of at least 20 s."""
 
 import sys
 import time
@@ -12,7 +12,7 @@ scheduled = int(datetime.fromisoformat(sys.argv[2]).timestamp())
 
 
 def slowly(number):
-    # The first append and a task of the second have committed by then, so a retry meets both a committed and a partial write.
+    # The overwrite and a task of the append have committed by then, so a retry meets both a committed and a partial write.
     if number == 80_000:
         (directory / f"writing-{scheduled}").touch()
         time.sleep(20)
@@ -20,7 +20,6 @@ def slowly(number):
 
 
 spark = SparkSession.builder.getOrCreate()
-for first in (0, 50_000):
-    numbers = spark.sparkContext.range(first, first + 50_000, numSlices=4).map(lambda number: (slowly(number), scheduled))
-    rows = spark.createDataFrame(numbers, "value long, scheduled long")
-    rows.write.mode("append").partitionBy("scheduled").json(str(directory / "rows"))
+for first, mode in ((0, "overwrite"), (50_000, "append")):
+    numbers = spark.sparkContext.range(first, first + 50_000, numSlices=4).map(lambda number: (slowly(number),))
+    spark.createDataFrame(numbers, "value long").write.mode(mode).json(str(directory / f"rows/scheduled={scheduled}"))

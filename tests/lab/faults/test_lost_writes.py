@@ -1,0 +1,53 @@
+"""A job with the README's options has each row once if its driver's host loses power before or after its append."""
+
+import pytest
+from host_loss import faults
+from labs import run, until
+
+from .test_dead_host import PROJECT, SURVIVORS, VARIABLES, VICTIM, submit_command, worker_state
+
+pytestmark = pytest.mark.slow
+FORMATS = ("parquet", "delta")
+OPTIONS = ["--timeout", "1h", "--retries", "2", "--disconnect-timeout", "2m"]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def deployment(lab):
+    lab.set_variables(VARIABLES | {"spark_connectors": ["delta"]})
+    lab.deploy()
+
+
+def start_paused_jobs(lab, moment):
+    """Start a job for each format on the victim, and return the driver ids by the name of their directory."""
+    until(lambda: worker_state(lab, VICTIM) == "ALIVE", "the victim's worker")
+    for host in SURVIVORS:
+        lab.on_host(host, "systemctl stop spark-worker")
+    drivers = {}
+    for file_format in FORMATS:
+        name = f"{file_format}-{moment}"
+        drivers[name] = run(*submit_command(lab, OPTIONS, "append.py", name, file_format, moment), cwd=PROJECT).strip()
+        until((lab.shared / name / "paused").exists, f"the job {name} to pause")
+        assert lab.driver_host(drivers[name]) == VICTIM
+    for host in SURVIVORS:
+        lab.on_host(host, "systemctl start spark-worker")
+    until(lambda: all(worker_state(lab, host) == "ALIVE" for host in SURVIVORS), "the other workers")
+    return drivers
+
+
+def stored_values(table):
+    from pyarrow.dataset import dataset
+
+    return sorted(dataset(table).to_table()["value"].to_pylist())
+
+
+@pytest.mark.parametrize(("moment", "state", "attempts"), [("before", "FINISHED", 2), ("after", "FAILED", 1)])
+def test_a_job_runs_again_only_if_it_had_not_begun_to_append(lab, moment, state, attempts):
+    drivers = start_paused_jobs(lab, moment)
+    with faults.power_cut(lab, VICTIM):
+        until(lambda: all(lab.client.driver(driver_id)["ended_ms"] for driver_id in drivers.values()), "the jobs to end")
+        for name, driver_id in drivers.items():
+            driver = lab.client.driver(driver_id)
+            print(f"\n{name}: {driver['state']} after {driver['attempt']} attempts. {driver['message']}")
+            assert (driver["state"], driver["attempt"]) == (state, attempts)
+            assert (f"it has begun to write to /srv/shared/{name}/rows" in driver["message"]) == (state == "FAILED")
+            assert stored_values(lab.shared / name / "rows") == list(range(1000))
