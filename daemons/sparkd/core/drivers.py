@@ -540,7 +540,7 @@ def _retry_or_complete_driver(
         )
     # A blocked retry ends the job too, and its message names the written targets.
     if is_retry_due and (not final_notice or writes.find_repetition_blocker(driver)):
-        _retry_with_backoff(cluster, driver, now, f"it failed on worker {worker.id}: {message}")
+        _retry_with_backoff(cluster, driver, now, f"the driver failed on worker {worker.id}: {message}")
         return
     cause = event if process.exit_code is None else f"{event}, exit code {to_java_exit_status(process.exit_code)}"
     if is_retry_due:

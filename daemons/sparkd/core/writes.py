@@ -37,7 +37,10 @@ def has_unrecorded_spark_attempt(driver: Driver) -> bool:
 
 
 def start_record(driver: Driver, worker: Worker) -> None:
-    """Prepare a driver's record for the attempt that is being launched on `worker`."""
+    """Prepare a driver's record for the attempt that is being launched on `worker`.
+
+    The record is None if any attempt runs without one: on an older worker, after an unrecorded attempt, or in a job outside the rule.
+    """
     description = driver.description
     # A plain command with an unrecorded attempt may have started Spark. It keeps no record, so that its Spark writes are rejected.
     can_record = WRITE_RECORDS in worker.info.features and not _has_unrecorded_past_attempt(driver)
@@ -112,10 +115,13 @@ def format_blocked_message(driver: Driver, cause: str) -> str:
         result = "Each of these targets" if len(driver.writes.targets) > 1 else "That target"
     else:
         result = "Each target of the job"
-    return (
+    message = (
         f"{cause}; the job is not repeated, because {find_repetition_blocker(driver)}. "
         f"{result} may have none, some or all of the rows. {_WAYS_OUT}"
     )
+    if driver.description.is_started_by_schedule:
+        return f"{message}. To repeat only this run, remove its rows, and pass --repeat-writes to `sparkd schedule run`"
+    return message
 
 
 def format_give_up_choices(driver: Driver) -> str:

@@ -138,6 +138,8 @@ def row_changes(name, file_format, label):
     expect(label, f"{merge} WHEN MATCHED THEN UPDATE SET amount = t.amount + s.amount")
     expect(label, f"{merge} WHEN NOT MATCHED BY SOURCE THEN UPDATE SET amount = t.amount - 1")
     expect(label, f"MERGE INTO {name} t USING new_rows s ON false WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT *")
+    expect(label, f"{merge} WHEN MATCHED AND s.id = 8 THEN DELETE WHEN NOT MATCHED THEN INSERT *")
+    expect(None, f"{merge} WHEN MATCHED AND s.id = 8 THEN DELETE WHEN NOT MATCHED AND s.id != 8 THEN INSERT *")
     own_source = f"(SELECT id, sum(amount) AS amount FROM {name} GROUP BY id)"
     expect(label, f"MERGE INTO {name} t USING {own_source} s ON t.id = s.id WHEN MATCHED THEN UPDATE SET amount = s.amount")
     expect(None, f"DELETE FROM {name} WHERE id = 3")
@@ -150,6 +152,10 @@ def row_changes(name, file_format, label):
 def tables():
     table_commands("orders", "USING parquet", "spark_catalog.default.orders")
     saved_tables("orders", "parquet", "spark_catalog.default.orders")
+    options = {"path": f"{base}/external", "partitionOverwriteMode": "dynamic"}
+    for days in (rows, rows.where("day = 1")):
+        days.write.saveAsTable("external", mode="overwrite", partitionBy="day", **options)
+    expect_rows(10, "a dynamic saveAsTable keeps an external table's other partitions", spark.table("external"))
 
 
 def hive():

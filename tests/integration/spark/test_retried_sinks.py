@@ -5,7 +5,7 @@ import secrets
 import subprocess
 
 import pytest
-from data_servers import NO_METADATA, postgresql, recipes, seaweedfs
+from data_servers import NO_METADATA, postgresql, recipes, relay, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import submit
 from s3_jobs import client_environment, install, local_submit
@@ -50,8 +50,10 @@ def s3(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def home(request, tmp_path_factory, s3):
-    variables = recipes(["S3"], s3) | {"spark_version": request.param, "spark_connectors": ["s3", "postgresql"]}
-    return install(tmp_path_factory.mktemp("spark"), variables)
+    # A failed write leaves uploads, which Hadoop can list only through the relay.
+    with relay(s3) as endpoint:
+        variables = recipes(["S3"], s3) | {"spark_version": request.param, "spark_connectors": ["s3", "postgresql"]}
+        yield install(tmp_path_factory.mktemp("spark"), variables | {"spark_s3_endpoint": endpoint})
 
 
 @pytest.fixture

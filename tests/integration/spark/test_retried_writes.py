@@ -57,6 +57,9 @@ from pyspark.sql import SparkSession
 base = sys.argv[1]
 spark = SparkSession.builder.getOrCreate()
 for checkpoint in sys.argv[2:]:
+    if checkpoint == "default":
+        spark.conf.set("spark.sql.streaming.checkpointLocation", f"{base}/checkpoints")
+        checkpoint = ""
     writer = spark.readStream.schema("id LONG").csv(f"{base}/landing").writeStream.trigger(availableNow=True)
     writer = writer.foreachBatch(lambda batch, _: batch.write.parquet(f"{base}/batches", mode="append"))
     try:
@@ -235,9 +238,10 @@ def test_a_stream_that_runs_again_needs_a_checkpoint_that_other_workers_find(clu
     base = cluster.shared
     (base / "landing").mkdir()
     (base / "landing/a.csv").write_text("".join(f"{number}\n" for number in range(100)))
-    done, _ = run(cluster, BATCH_STREAMS, "--supervise", "--", base, base / "checkpoint", cluster.private / "checkpoint", "")
+    done, _ = run(cluster, BATCH_STREAMS, "--supervise", "--", base, base / "checkpoint", cluster.private / "checkpoint", "", "default")
 
-    shared, private, temporary = done.stdout.splitlines()
+    shared, private, temporary, unnamed = done.stdout.splitlines()
     assert (shared, ids(base / "batches")) == ("started", list(range(100)))
     assert "is on a disk that this host does not export" in private
     assert "The stream has no checkpointLocation" in temporary
+    assert "The stream has no queryName" in unnamed

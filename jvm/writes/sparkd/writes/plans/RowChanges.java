@@ -8,13 +8,17 @@ import org.apache.spark.sql.catalyst.expressions.AttributeSet;
 import org.apache.spark.sql.catalyst.expressions.Cast;
 import org.apache.spark.sql.catalyst.expressions.Expression;
 import org.apache.spark.sql.catalyst.expressions.If;
+import org.apache.spark.sql.catalyst.expressions.Literal;
 import org.apache.spark.sql.catalyst.expressions.objects.AssertNotNull;
 import org.apache.spark.sql.catalyst.plans.logical.Expand;
 import org.apache.spark.sql.catalyst.plans.logical.LogicalPlan;
 import org.apache.spark.sql.catalyst.plans.logical.MergeRows;
 import org.apache.spark.sql.catalyst.plans.logical.Project;
 import org.apache.spark.sql.catalyst.plans.logical.RowLevelWrite;
+import org.apache.spark.sql.catalyst.util.RowDeltaUtils;
 import org.apache.spark.sql.connector.write.RowLevelOperation;
+import org.apache.spark.sql.types.DataTypes;
+import scala.Option;
 import scala.collection.Iterable;
 import sparkd.common.Scala;
 
@@ -22,8 +26,11 @@ import sparkd.common.Scala;
  * Decides whether a DELETE, UPDATE or MERGE has the same result when it runs twice.
  *
  * A condition may use the columns of the row that it tests. A new value must not, and no other part of the command may read the target.
+ * A MERGE that deletes matched rows must not insert every other row, because its repetition would insert the deleted rows.
  */
 final class RowChanges {
+    private static final Literal DELETE_OPERATION = new Literal(RowDeltaUtils.DELETE_OPERATION(), DataTypes.IntegerType);
+
     private final AttributeSet targetColumns;
 
     private RowChanges(LogicalPlan table) {
@@ -50,6 +57,11 @@ final class RowChanges {
             return false;
         }
         List<Object> clauses = Scala.callForList(merge, "matchedClauses");
+        boolean deletesMatch = clauses.stream().anyMatch(clause -> clause.getClass().getSimpleName().endsWith("DeleteClause"));
+        List<Object> inserts = Scala.callForList(merge, "notMatchedClauses");
+        if (deletesMatch && inserts.stream().anyMatch(clause -> Scala.<Option<?>>call(clause, "condition").isEmpty())) {
+            return false;
+        }
         clauses.addAll(Scala.callForList(merge, "notMatchedBySourceClauses"));
         for (Object clause : clauses) {
             for (Object action : Scala.callForList(clause, "resolvedActions")) {
@@ -83,10 +95,25 @@ final class RowChanges {
         }
         if (node instanceof MergeRows) {
             List<Object> instructions = Scala.callForList(node, "matchedInstructions");
+            List<MergeRows.Instruction> inserts = Scala.callForList(node, "notMatchedInstructions");
+            boolean insertsEveryRow = inserts.stream().anyMatch(insert -> insert.condition().equals(Literal.TrueLiteral()));
+            if (insertsEveryRow && instructions.stream().anyMatch(instruction -> isDeletion(instruction, node))) {
+                return false;
+            }
             instructions.addAll(Scala.callForList(node, "notMatchedBySourceInstructions"));
             return instructions.stream().allMatch(instruction -> areIndependentRows(Scala.callForList(instruction, "outputs"), node));
         }
         return true;
+    }
+
+    /** A table that rewrites its files gets no row for a deletion. Any other table gets a row with the operation's number. */
+    private static boolean isDeletion(Object instruction, LogicalPlan merge) {
+        List<Iterable<Expression>> rows = Scala.callForList(instruction, "outputs");
+        if (rows.isEmpty()) {
+            return true;
+        }
+        boolean hasOperation = Scala.<Attribute>callForList(merge, "output").get(0).name().equals(RowDeltaUtils.OPERATION_COLUMN());
+        return hasOperation && rows.size() == 1 && rows.get(0).head().equals(DELETE_OPERATION);
     }
 
     private boolean areIndependentRows(List<Iterable<Expression>> rows, LogicalPlan node) {

@@ -78,16 +78,20 @@ public class CommitProtocol extends FileCommitProtocol implements Serializable {
         if (protocol != null) {
             return protocol.deferred.stream().map(directory -> LocalFiles.fromHadoop(protocol.files, directory)).toList();
         }
-        if (plan == null) {
-            return List.of();
+        if (plan != null) {
+            recordUnwrappedWrite(plan);
         }
+        return List.of();
+    }
+
+    /** Handles a write in a session without the extension Checks, which has neither a record nor this class as its protocol. */
+    private static void recordUnwrappedWrite(RunningQuery plan) throws IOException {
         if (plan.mode() != SaveMode.Append) {
             Attempt.CURRENT.notices.warn("The session lacks sparkd's extension, so a failed overwrite loses the old rows, and the remains "
                     + "of a killed write count as output. Add sparkd.writes.Checks to spark.sql.extensions.");
         }
         UnrepeatableWrites.beforeCommand(SparkSession.active(), plan.write());
         UnrepeatableWrites.beforePublishing(plan.write().outputPath());
-        return List.of();
     }
 
     @Override

@@ -8,6 +8,7 @@ import org.apache.hadoop.fs.Path;
 import org.apache.spark.sql.SaveMode;
 import org.apache.spark.sql.SparkSession;
 import org.apache.spark.sql.catalyst.catalog.CatalogTable;
+import org.apache.spark.sql.catalyst.catalog.CatalogTableType;
 import org.apache.spark.sql.catalyst.catalog.SessionCatalog;
 import org.apache.spark.sql.catalyst.plans.logical.LogicalPlan;
 import org.apache.spark.sql.catalyst.rules.Rule;
@@ -63,6 +64,10 @@ public final class TableOverwrites extends Rule<LogicalPlan> {
         if (!hasSameStorage(existing, requested) || !hasSameColumns(existing, query.schema())) {
             return null;
         }
+        // Spark keeps an external table's files when it drops the table, including the partitions that the new rows do not replace.
+        if (existing.tableType().equals(CatalogTableType.EXTERNAL()) && !existing.partitionSchema().isEmpty()) {
+            return null;
+        }
         if (Sources.reads(query, Target.ofTable(existing))) {
             return null; // Spark rejects this command with its own error.
         }
@@ -102,7 +107,7 @@ public final class TableOverwrites extends Rule<LogicalPlan> {
         return descriptions;
     }
 
-    /** saveAsTable replaces all partitions, even if the session selects dynamic overwrites. */
+    /** saveAsTable replaces all partitions of a managed table, even if the session selects dynamic overwrites. */
     private static LogicalPlan withStaticOverwrite(InsertIntoHadoopFsRelationCommand insert) {
         Map<String, String> options = WriteCommands.ignoreCase(insert.options()).$plus(new Tuple2<>("partitionOverwriteMode", "static"));
         Object[] arguments = new Object[insert.productArity()];

@@ -28,6 +28,8 @@ public final class DriverCheckpoints {
     /** A sink's path is private, but its description contains the path. */
     private static final Pattern SINK_WITH_PATH = Pattern.compile("(?s)(?<kind>File|Delta)Sink\\[(?<path>.+)\\]");
     private static final Pattern BATCH_FILE = Pattern.compile("(?<id>\\d{1,18})(\\.compact)?");
+    private static final String DEFAULT_LOCATION_KEY = "spark.sql.streaming.checkpointLocation";
+    private static final Pattern UUID = Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
     private static final String RUNS_AGAIN = "This job is scheduled, supervised or retried, so it would lose or repeat rows. ";
     private static final String REMEDY = "Set checkpointLocation to a directory that all hosts mount, or to a URL such as s3a: or hdfs:.";
 
@@ -40,12 +42,28 @@ public final class DriverCheckpoints {
         if (isTransient || !Switches.isEnabled(KEY, session)) {
             return;
         }
-        if (!stream.deleteCheckpointOnStop()) {
-            Path checkpoint = new Path(stream.resolvedCheckpointLocation());
-            check(checkpoint, stream.sink().toString(), session.sessionState().newHadoopConf(), attempt);
-        } else if (attempt.runsAgain) {
-            throw rejection("The stream has no checkpointLocation, so each run starts from the beginning. " + RUNS_AGAIN + REMEDY, attempt);
+        if (stream.deleteCheckpointOnStop()) {
+            if (attempt.runsAgain) {
+                String problem = "The stream has no checkpointLocation, so each run starts from the beginning. ";
+                throw rejection(problem + RUNS_AGAIN + REMEDY, attempt);
+            }
+            return;
         }
+        Path checkpoint = new Path(stream.resolvedCheckpointLocation());
+        if (attempt.runsAgain && hasRandomName(session, stream, checkpoint)) {
+            throw rejection("The stream has no queryName, so each run gets a new checkpoint in " + DEFAULT_LOCATION_KEY + ". " + RUNS_AGAIN
+                    + "Set queryName, or the stream's own checkpointLocation.", attempt);
+        }
+        check(checkpoint, stream.sink().toString(), session.sessionState().newHadoopConf(), attempt);
+    }
+
+    /** Returns whether Spark has generated the checkpoint's name, as it does for an unnamed stream in the session's default location. */
+    private static boolean hasRandomName(SparkSession session, WriteToStream stream, Path checkpoint) throws IOException {
+        String defaultLocation = session.sessionState().conf().getConfString(DEFAULT_LOCATION_KEY, null);
+        if (defaultLocation == null || stream.name() != null || !UUID.matcher(checkpoint.getName()).matches()) {
+            return false;
+        }
+        return Target.ofPath(new Path(defaultLocation)).contains(Target.ofPath(checkpoint));
     }
 
     /** Checks an explicit checkpoint. `sink` is the sink's description. */
