@@ -9,12 +9,21 @@ from .test_dead_host import PROJECT, SURVIVORS, VARIABLES, VICTIM, submit_comman
 pytestmark = pytest.mark.slow
 FORMATS = ("parquet", "delta")
 OPTIONS = ["--timeout", "1h", "--retries", "2", "--disconnect-timeout", "2m"]
+# One host must hold both drivers and their executors, which the guarantee of the preemptible default queue would not allow.
+OPTIONS += ["--queue", "streams", "--memory", "700m", "--executor-memory", "600m"]
 
 
 @pytest.fixture(scope="module", autouse=True)
 def deployment(lab):
-    lab.set_variables(VARIABLES | {"spark_connectors": ["delta"]})
+    # The class data archives would take half of the deployment's time, and these tests measure no time.
+    lab.set_variables(VARIABLES | {"spark_connectors": ["delta"], "spark_class_archive": False})
     lab.deploy()
+
+
+def wait_for_pause(lab, name, driver_id):
+    until(lambda: (lab.shared / name / "paused").exists() or lab.client.driver(driver_id)["ended_ms"], f"the job {name} to pause")
+    driver = lab.client.driver(driver_id)
+    assert (driver["state"], driver["attempt"], lab.driver_host(driver_id)) == ("RUNNING", 1, VICTIM), driver["message"]
 
 
 def start_paused_jobs(lab, moment):
@@ -26,8 +35,7 @@ def start_paused_jobs(lab, moment):
     for file_format in FORMATS:
         name = f"{file_format}-{moment}"
         drivers[name] = run(*submit_command(lab, OPTIONS, "append.py", name, file_format, moment), cwd=PROJECT).strip()
-        until((lab.shared / name / "paused").exists, f"the job {name} to pause")
-        assert lab.driver_host(drivers[name]) == VICTIM
+        wait_for_pause(lab, name, drivers[name])
     for host in SURVIVORS:
         lab.on_host(host, "systemctl start spark-worker")
     until(lambda: all(worker_state(lab, host) == "ALIVE" for host in SURVIVORS), "the other workers")
