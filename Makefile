@@ -282,6 +282,10 @@ screenshots: tools-browser
 
 # Release
 
+.PHONY: outdated
+outdated: .venv/spark-ha-stamp
+	@scripts/outdated $(PINS)
+
 .PHONY: release-gate
 release-gate: .venv/spark-ha-stamp
 	@scripts/release-gate $(STAGES)
