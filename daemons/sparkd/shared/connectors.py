@@ -73,7 +73,7 @@ CONNECTORS = {
         },
     ),
     # Only the jobs that select this engine load it. See native_engine.py.
-    "comet": Connector({"4.1.0": "org.apache.datafusion:comet-spark-spark{minor}_{scala}:1.2.0"}),
+    "comet": Connector({"4.1.0": "org.apache.datafusion:comet-spark-spark{minor}_{scala}:1.3.0"}),
     "kafka": Connector({"": "org.apache.spark:spark-sql-kafka-0-10_{scala}:{spark}"}, settings=("spark.kafka.",)),
     "postgresql": Connector({"": "org.postgresql:postgresql:42.7.15"}),
 }

@@ -62,6 +62,16 @@ if not Path(directory, "plain").exists():
     write("floats", "SELECT explode(array(-0.0D, 0.0D, double('NaN'), 1.0D, NULL)) AS x")
     write("bytes", "SELECT explode(array(X'FF', X'FE', X'41')) AS b")
     write("latin", f"SELECT string(b) AS s FROM {table('bytes')}")
+    write("users", "VALUES (1, array('vip')), (2, array('new')), (3, array('old')) AS t(id, tags)")
+    write("products", "VALUES (1, 50, 5), (2, 30, 0), (3, 2147483647, 1) AS t(id, revenue, units)")
+    write("orders", "VALUES (7, 'a'), (7, 'b'), (7, 'c'), (8, 'd'), (8, 'e'), (9, 'f') AS t(customer, item)")
+    write("visits", "VALUES (7, 1), (7, 2), (7, 3), (8, 5), (8, 6), (10, 1) AS t(visitor, day)")
+    write("texts", "SELECT '2026-12-01 08:00:00 America/Vancouver' AS at, '1.' || repeat('0', 50) AS number")
+    clicks = spark.range(60000, numPartitions=6).selectExpr("if(id % 10 < 9, 0, id % 40) AS page", "sha2(string(id), 256) AS session")
+    clicks.write.parquet(f"{directory}/clicks")
+    spark.sql("VALUES (1, true, 'eu'), (2, false, 'us'), (3, NULL, NULL) AS t(id, is_deleted, region)").writeTo("ice.shop.accounts").create()
+    spark.sql("SELECT int(id) AS amount FROM range(1, 101)").writeTo("ice.shop.widened").create()
+    spark.sql("ALTER TABLE ice.shop.widened ALTER COLUMN amount TYPE bigint")
     Path(directory, "latin.txt").write_bytes(b"\xff\n\xfe\nA\n")
 
 run("parquet", GROUPED.format(table("plain")))
@@ -94,6 +104,30 @@ run("grouped zeros", f"SELECT x, count(*) FROM {table('floats')} GROUP BY x ORDE
 run("cast bytes", f"SELECT hex(string(b)) FROM {table('bytes')}")
 run("latin text", f"SELECT hex(value) FROM (SELECT DISTINCT value FROM text.`{directory}/latin.txt`) ORDER BY 1")
 run("latin parquet", f"SELECT hex(s) FROM {table('latin')}")
+run("zone in a string", f"SELECT unix_micros(timestamp(at)) FROM {table('texts')}")
+run("long decimal", f"SELECT CAST(number AS DECIMAL(10, 2)) FROM {table('texts')}")
+
+# Each of the following queries had wrong rows, or failed, in some release of Comet.
+run("iceberg is not true", "SELECT id FROM ice.shop.accounts WHERE is_deleted IS NOT TRUE ORDER BY id")
+run("iceberg is distinct", "SELECT id FROM ice.shop.accounts WHERE region IS DISTINCT FROM 'eu' ORDER BY id")
+run("iceberg widened", "SELECT count(*), sum(amount) FROM ice.shop.widened WHERE amount > 10")
+run("iceberg named zone", "SELECT hour(from_utc_timestamp(timestamp_seconds(id), 'Europe/Berlin')) FROM ice.shop.accounts")
+run("overlap, constant first", f"SELECT id FROM {table('users')} WHERE arrays_overlap(array('vip', 'trial'), tags)")
+run("overlap, constant last", f"SELECT id FROM {table('users')} WHERE arrays_overlap(tags, array('vip', 'trial'))")
+run("guarded division", f"SELECT id FROM {table('products')} WHERE units <> 0 AND revenue / units > 2")
+run("guarded constant division", f"SELECT id FROM {table('products')} WHERE units != 0 AND 100 / units > 3")
+run("try_add", f"SELECT try_add(revenue, units) + units FROM {table('products')}", {"spark.sql.ansi.enabled": "false"})
+SKEWED = {"spark.sql.adaptive.advisoryPartitionSizeInBytes": "64k", "spark.sql.files.maxPartitionBytes": "512k"}
+rebalanced = f"SELECT /*+ REBALANCE(page) */ * FROM {table('clicks')}"
+run("rebalanced groups", f"SELECT page, count(*), count(session) FROM ({rebalanced}) GROUP BY page ORDER BY ALL", SKEWED)
+LARGE = {"spark.sql.autoBroadcastJoinThreshold": "-1"}
+numbered = f"SELECT *, row_number() OVER (PARTITION BY visitor ORDER BY day) AS n FROM {table('visits')}"
+joined = f"{table('orders')} JOIN ({numbered}) ON customer = visitor WHERE n < 100"
+run("rank after a join", f"SELECT item, day, dense_rank() OVER (PARTITION BY customer ORDER BY day) FROM {joined} ORDER BY ALL", LARGE)
+run("groups after a join", f"SELECT customer, day, count(*) FROM {joined} GROUP BY ALL ORDER BY ALL", LARGE)
+padded = f"{table('orders')} LEFT JOIN {table('visits')} ON customer = visitor AND (item <> 'b' OR day > 5)"
+run("groups after an outer join", f"SELECT customer, visitor, count(*) FROM {padded} GROUP BY ALL ORDER BY ALL", LARGE)
+run("negated sort key", f"SELECT day, n, rank() OVER (PARTITION BY visitor ORDER BY -day) FROM ({numbered}) ORDER BY ALL")
 
 has_comet = spark._jvm.java.lang.ClassLoader.getSystemResource("org/apache/spark/CometPlugin.class") is not None
 executor = spark.sparkContext.parallelize([0], 1).map(lambda _: Path(f"/proc/{os.getppid()}/environ").read_text()).first()

@@ -26,8 +26,11 @@ from sparkd.up import free_ports
 pytestmark = pytest.mark.gate
 CORES = 2
 NATIVE_QUERIES = {
-    *("parquet", "join", "s3", "iceberg", "converted delta", "gregorian dates", "legacy file without dates", "foreign dates"),
+    *("parquet", "join", "s3", "converted delta", "gregorian dates", "legacy file without dates", "foreign dates"),
     *("UTC", "dates in Berlin", "signed zeros", "grouped zeros"),
+    *("overlap, constant first", "overlap, constant last", "guarded division", "guarded constant division", "try_add", "rebalanced groups"),
+    # Only the first operators of these queries are native.
+    *("rank after a join", "groups after a join", "groups after an outer join", "negated sort key"),
 }
 #: The first attempt is killed after its overwrites, and the second after its append.
 APPENDS = """

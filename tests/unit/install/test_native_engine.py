@@ -7,8 +7,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import maven
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 
-COORDINATES = "org.apache.datafusion:comet-spark-spark4.1_2.13:1.2.0"
-JAR = "org/apache/datafusion/comet-spark-spark4.1_2.13/1.2.0/comet-spark-spark4.1_2.13-1.2.0.jar"
+COORDINATES = "org.apache.datafusion:comet-spark-spark4.1_2.13:1.3.0"
+JAR = "org/apache/datafusion/comet-spark-spark4.1_2.13/1.3.0/comet-spark-spark4.1_2.13-1.3.0.jar"
 DIGEST = "0" * 64
 COMET = {"spark_version": "4.1.4", "spark_connectors": ["comet"], "spark_daemons": "sparkd"}
 V3_FLAGS = ["abm", "avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "movbe", "sse4_2", "xsave"]

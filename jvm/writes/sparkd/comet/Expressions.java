@@ -1,15 +1,18 @@
 package sparkd.comet;
 
+import java.util.stream.Stream;
 import org.apache.spark.sql.catalyst.expressions.Cast;
 import org.apache.spark.sql.catalyst.expressions.ConvertTimezone;
 import org.apache.spark.sql.catalyst.expressions.Expression;
 import org.apache.spark.sql.catalyst.expressions.MakeTimestamp;
+import org.apache.spark.sql.catalyst.expressions.Remainder;
 import org.apache.spark.sql.catalyst.expressions.TimeZoneAwareExpression;
 import org.apache.spark.sql.catalyst.expressions.ToPrettyString;
 import org.apache.spark.sql.catalyst.expressions.UTCTimestamp;
 import org.apache.spark.sql.catalyst.expressions.UnaryExpression;
 import org.apache.spark.sql.types.BinaryType;
 import org.apache.spark.sql.types.DataType;
+import org.apache.spark.sql.types.DecimalType;
 import org.apache.spark.sql.types.StringType;
 import org.apache.spark.sql.types.TimestampType;
 
@@ -22,10 +25,31 @@ final class Expressions {
         if (usesZoneRules(expression)) {
             return expression.prettyName() + " needs Java's time zone database, because its zone is not a fixed offset such as UTC";
         }
-        if (expression instanceof Cast && has(inputType(expression), BinaryType.class) && has(expression.dataType(), StringType.class)) {
-            return "A cast from binary to string must keep invalid UTF-8";
+        if (expression instanceof Cast) {
+            return checkCast(inputType(expression), expression.dataType());
+        }
+        if (expression instanceof Remainder && hasNegativeScale((Remainder) expression)) {
+            return "Comet's remainder is wrong for some decimals with a negative scale";
         }
         return null;
+    }
+
+    private static String checkCast(DataType from, DataType to) {
+        if (has(from, BinaryType.class) && has(to, StringType.class)) {
+            return "A cast from binary to string must keep invalid UTF-8";
+        }
+        if (has(from, StringType.class) && has(to, TimestampType.class)) {
+            return "A cast from string to timestamp needs Java's time zone database, because the string can name a zone";
+        }
+        if (has(from, StringType.class) && has(to, DecimalType.class)) {
+            return "A cast from string to decimal must round a number with more than 38 digits";
+        }
+        return null;
+    }
+
+    private static boolean hasNegativeScale(Remainder remainder) {
+        return Stream.of(remainder.left().dataType(), remainder.right().dataType())
+                .anyMatch(type -> type instanceof DecimalType && ((DecimalType) type).scale() < 0);
     }
 
     /** Comet's own database can be older or newer than Java's, and has no daylight saving time after 2099. */

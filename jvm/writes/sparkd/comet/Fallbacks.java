@@ -15,35 +15,38 @@ import org.apache.spark.sql.execution.ColumnarRule;
 import org.apache.spark.sql.execution.FileSourceScanExec;
 import org.apache.spark.sql.execution.SparkPlan;
 import org.apache.spark.sql.execution.datasources.parquet.ParquetFileFormat;
-import org.apache.spark.sql.execution.datasources.v2.BatchScanExec;
+import org.apache.spark.sql.execution.joins.SortMergeJoinExec;
 import scala.runtime.BoxedUnit;
 import sparkd.common.Scala;
 
 /**
- * Keeps a scan in Spark if Comet would return other results, or would bypass sparkd's checks. The operators above it then also stay there.
+ * Keeps a scan or a join in Spark if Comet would return other results, or would bypass sparkd's checks. The operators above it then also
+ * stay there.
  *
  * Spark applies the extensions in their order, so this class must precede Comet's extension.
  */
 public class Fallbacks implements SparkSessionExtensionsProvider {
     private static final List<String> NATIVE_SCHEMES = Arrays.asList("file", "s3a");
+    /** Comet converts no operator with this tag. Despite its name, the tag applies to every kind of operator. */
+    private static final TreeNodeTag<String> SPARK_EVALUATION = new TreeNodeTag<>("comet.makeDateSparkEvaluation");
 
     @Override
     public BoxedUnit apply(SparkSessionExtensions extensions) {
         // Comet converts an adaptive plan before its stages exist, and any other plan in a columnar rule.
-        extensions.injectQueryStagePrepRule(MarkScans::new);
+        extensions.injectQueryStagePrepRule(MarkOperators::new);
         extensions.injectColumnar(session -> new ColumnarRule() {
             @Override
             public Rule<SparkPlan> preColumnarTransitions() {
-                return new MarkScans(session);
+                return new MarkOperators(session);
             }
         });
         return BoxedUnit.UNIT;
     }
 
-    private static class MarkScans extends Rule<SparkPlan> {
+    private static class MarkOperators extends Rule<SparkPlan> {
         private final SparkContext context;
 
-        MarkScans(SparkSession session) {
+        MarkOperators(SparkSession session) {
             context = session.sparkContext();
         }
 
@@ -54,11 +57,8 @@ public class Fallbacks implements SparkSessionExtensionsProvider {
             for (SparkPlan operator : operators) {
                 if (operator instanceof FileSourceScanExec) {
                     addReason(operator, planReason != null ? planReason : checkFiles((FileSourceScanExec) operator));
-                } else if (operator instanceof BatchScanExec && planReason != null) {
-                    addReason(operator, planReason);
-                    // Comet's rule for Iceberg ignores an existing reason.
-                    TreeNodeTag<BoxedUnit> skip = Scala.call(cometObject("rules.CometScanRule"), "SKIP_COMET_SCAN_TAG");
-                    operator.setTagValue(skip, BoxedUnit.UNIT);
+                } else if (operator instanceof SortMergeJoinExec) {
+                    keepInSpark(operator, MergeJoins.check((SortMergeJoinExec) operator));
                 }
             }
             return plan;
@@ -103,6 +103,12 @@ public class Fallbacks implements SparkSessionExtensionsProvider {
         if (reason != null) {
             Object reasons = new scala.collection.immutable.Set.Set1<>(reason);
             Scala.call(cometObject("CometSparkSessionExtensions"), "withFallbackReasons", scan, reasons);
+        }
+    }
+
+    private static void keepInSpark(SparkPlan operator, String reason) {
+        if (reason != null) {
+            operator.setTagValue(SPARK_EVALUATION, reason);
         }
     }
 

@@ -29,6 +29,10 @@ public class NativeEngine implements SparkPlugin {
         {"spark.comet.shuffle.convertFromSparkPlan.enabled", "false"},
         {"spark.comet.convert.broadcastBuildSide.enabled", "false"},
         {"spark.comet.convert.oneRowRelation.enabled", "false"},
+        // This reader drops rows for some filters, and after some changes of a table's schema.
+        {"spark.comet.scan.icebergNative.enabled", "false"},
+        // Comet assumes that -x has the order of x, and omits a sort by -x.
+        {"spark.comet.expression.UnaryMinus.enabled", "false"},
         // Comet's own writers would bypass the committers and the checks of the executors' file system.
         {"spark.comet.write.parquet.enabled", "false"},
         {"spark.comet.write.iceberg.enabled", "false"},
