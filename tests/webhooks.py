@@ -20,6 +20,7 @@ class Webhook:
     def __init__(self, *, hangs: bool = False, context: ssl.SSLContext | None = None) -> None:
         self.hangs = hangs
         self.status = 200
+        self.retry_after = ""
         self.requests: list[Any] = []
         self.accepted: list[Any] = []
         self.headers: Mapping[str, str] = {}
@@ -31,6 +32,9 @@ class Webhook:
                 webhook._respond(self)
 
             def do_GET(self) -> None:
+                webhook._respond(self)
+
+            def do_CONNECT(self) -> None:  # With a status other than 200, the server acts as a proxy that rejects a tunnel.
                 webhook._respond(self)
 
             def log_message(self, *_: object) -> None:
@@ -54,6 +58,8 @@ class Webhook:
             self.accepted.append(body)
         request.send_response(status, f"see {self.url}")
         request.send_header("Location", self.url)
+        if self.retry_after:
+            request.send_header("Retry-After", self.retry_after)
         request.end_headers()
         self._closed.wait()  # The body never ends, so a client must not read it.
 

@@ -10,6 +10,8 @@ import contextlib
 import http.client
 import json
 import logging
+import time
+import urllib.error
 import urllib.request
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -73,6 +75,14 @@ class _Receiver:
     retry_at_s: float = 0.0
 
 
+@dataclass(frozen=True, slots=True)
+class _Outcome:
+    """The outcome of a request. `error` is the kind of the error, or "" if the server has accepted the message."""
+
+    error: str = ""
+    retry_after_s: float = 0.0
+
+
 class Notifications:
     """A master's sender of notifications. `acknowledge` removes a delivered result from the outbox of the named schedule."""
 
@@ -120,18 +130,18 @@ class Notifications:
                 self._record_delivery_result(receiver, schedule, result, await _post_with_timeout(url, message))
         except Exception:
             log.exception("event=defect where=notifications")
-            self._record_delivery_result(receiver, schedule, result, "internal error; see the leader's log")
+            self._record_delivery_result(receiver, schedule, result, _Outcome("internal error; see the leader's log"))
         finally:
             receiver.is_busy = False
 
-    def _record_delivery_result(self, receiver: _Receiver, schedule: Schedule, result: Result, error: str) -> None:
-        """Record the outcome of a request. `error` is "" if the server has accepted the message."""
+    def _record_delivery_result(self, receiver: _Receiver, schedule: Schedule, result: Result, outcome: _Outcome) -> None:
+        """Delay the next request after an error, or remove a delivered result from the outbox."""
         subject = f"schedule={schedule.name} scheduled_s={result.scheduled_s} notify={schedule.notify}"
-        receiver.error = error
-        if error:
+        receiver.error = outcome.error
+        if outcome.error:
             receiver.failures += 1
-            receiver.retry_at_s = seconds_since_boot() + notifications.retry_delay_s(receiver.failures)
-            log.warning("event=notification_failed %s why=%s", subject, json.dumps(error))
+            receiver.retry_at_s = seconds_since_boot() + notifications.retry_delay_s(receiver.failures, outcome.retry_after_s)
+            log.warning("event=notification_failed %s why=%s", subject, json.dumps(outcome.error))
             return
         receiver.failures = 0
         log.info("event=notification_sent %s", subject)
@@ -162,12 +172,12 @@ class Notifications:
         return notifications.Site(settings.cluster_name, list(dict.fromkeys(master.web_ui for master in masters if master.web_ui)))
 
 
-async def _post_with_timeout(url: str, message: Mapping[str, Json]) -> str:
-    """Post a message within TIMEOUT_S. Return the kind of the error, or ""."""
+async def _post_with_timeout(url: str, message: Mapping[str, Json]) -> _Outcome:
+    """Post a message within TIMEOUT_S."""
     # The default executor is not used, because hung requests would occupy its few threads.
     request = asyncio.wrap_future(run_in_daemon_thread(lambda: _send_http_request(url, json.dumps(message).encode())))
     await asyncio.wait([request], timeout=TIMEOUT_S)
-    return request.result() if request.done() else describe_error_without_url(TimeoutError(), TIMEOUT_S)
+    return request.result() if request.done() else _Outcome(describe_error_without_url(TimeoutError(), TIMEOUT_S))
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
@@ -179,13 +189,16 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
     http_error_301 = http_error_303 = http_error_307 = http_error_308 = http_error_302
 
 
-def _send_http_request(url: str, body: bytes) -> str:
-    """Send a request, and read only the response's status and headers. Return the kind of the error, or ""."""
+def _send_http_request(url: str, body: bytes) -> _Outcome:
+    """Send a request, and read only the response's status and headers."""
     try:
         request = build_request_with_basic_auth(url)
         request.add_header("Content-Type", "application/json")
         opener = urllib.request.build_opener(_NoRedirects, urllib.request.HTTPSHandler(context=system_ca_context()))
         opener.open(request, body, TIMEOUT_S).close()
+    except urllib.error.HTTPError as error:
+        retry_after_s = notifications.parse_retry_after_s(error.headers.get("Retry-After", ""), time.time())
+        return _Outcome(describe_error_without_url(error, TIMEOUT_S), retry_after_s)
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return describe_error_without_url(error, TIMEOUT_S)
-    return ""
+        return _Outcome(describe_error_without_url(error, TIMEOUT_S))
+    return _Outcome()

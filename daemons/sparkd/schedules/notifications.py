@@ -6,6 +6,8 @@ import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import UTC
+from email.utils import parsedate_to_datetime
 from urllib.parse import urlencode
 
 from ..core import diagnosis, executor_failures
@@ -32,6 +34,8 @@ MAX_OUTBOX = 30
 MAX_CAUSE = 2000
 #: Seconds before the first retry and the longest delay between two retries.
 FIRST_RETRY_S, MAX_RETRY_S = 2.0, 300.0
+#: The limit for a delay that a server requests, so that a wrong value does not stop the notifications.
+MAX_RETRY_AFTER_S = 3600.0
 #: A shorter value of an ordinary variable is not redacted, because it would also match parts of ordinary words.
 MIN_REDACTED_LENGTH = 4
 #: This error omits the value, which may be a secret URL.
@@ -83,9 +87,23 @@ def remove_from_outbox(schedule: Schedule, delivered: Result) -> Schedule:
     return replace(schedule, outbox=tuple(result for result in schedule.outbox if result != delivered))
 
 
-def retry_delay_s(failures: int) -> float:
-    """Return the delay after a number of consecutive failed requests to one URL."""
-    return min(FIRST_RETRY_S * 2.0 ** min(failures - 1, 16), MAX_RETRY_S)
+def retry_delay_s(failures: int, requested_s: float = 0.0) -> float:
+    """Return the delay after a number of consecutive failed requests to one URL. The server can request a longer delay."""
+    back_off_s = min(FIRST_RETRY_S * 2.0 ** min(failures - 1, 16), MAX_RETRY_S)
+    return max(back_off_s, min(requested_s, MAX_RETRY_AFTER_S))
+
+
+def parse_retry_after_s(header: str, now_s: float) -> float:
+    """Return the delay that the header Retry-After requests in seconds or as a date. An invalid value requests no delay."""
+    if re.fullmatch(r"[0-9]+(\.[0-9]+)?", header.strip()):
+        return float(header)
+    try:
+        retry_at = parsedate_to_datetime(header)
+    except (ValueError, OverflowError):
+        return 0.0
+    if retry_at.tzinfo is None:
+        retry_at = retry_at.replace(tzinfo=UTC)
+    return max(0.0, retry_at.timestamp() - now_s)
 
 
 # The cause

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import base64
 import os
+import re
 import socket
 import ssl
 import urllib.error
 import urllib.request
 from urllib.parse import unquote_to_bytes, urlsplit
+
+#: http.client reports a proxy's rejection of a tunnel only in the text of an OSError. The proxy's own words follow the status.
+_TUNNEL_FAILURE = re.compile(r"Tunnel connection failed: ([0-9]{3})\b")
 
 
 def build_request_with_basic_auth(url: str) -> urllib.request.Request:
@@ -38,4 +42,6 @@ def describe_error_without_url(error: object, timeout_s: float) -> str:
             return "the host name cannot be resolved"
         case OSError() if error.errno:
             return os.strerror(error.errno)
+        case OSError() if match := _TUNNEL_FAILURE.match(str(error)):
+            return f"HTTP {match[1]} from the proxy"
     return "the server or the proxy sent no valid response"

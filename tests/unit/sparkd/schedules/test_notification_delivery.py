@@ -129,6 +129,29 @@ def test_a_failure_is_retried_with_backoff_through_a_deployment_and_a_failover(w
     assert reported(hook) == [(time_of("02:00"), "FAILED")] and problem(world) == ""
 
 
+def test_a_retry_waits_as_long_as_the_server_requests(world, hook):
+    deploy(world)
+    fail(world)
+    hook.status = 429
+    hook.retry_after = "5"
+    attempts = []
+    for _ in range(7):
+        attempts.append(send(world))
+        world.now_s += 1
+    assert attempts == [1, 0, 0, 0, 0, 1, 0]
+
+
+def test_the_problem_has_the_status_with_which_a_proxy_rejects_the_tunnel(world, hook, monkeypatch):
+    monkeypatch.setenv("https_proxy", hook.url.removesuffix(f"/{SECRET}"))
+    monkeypatch.setenv("no_proxy", "")
+    write_urls(world.leader.settings.notification_urls_file, team=hook.url.replace("http:", "https:"))
+    hook.status = 407
+    deploy(world)
+    fail(world)
+    send(world)
+    assert problem(world).endswith("(HTTP 407 from the proxy)")
+
+
 def test_a_new_time_zone_does_not_report_a_failure_again(world, hook):
     deploy(world)
     fail(world)

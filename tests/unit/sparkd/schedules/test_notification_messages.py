@@ -33,6 +33,27 @@ def test_a_full_outbox_drops_its_oldest_entry():
     assert notifications.add_failures_to_outbox(stored, replace(stored, results=(FAILED,))).outbox == (*stored.outbox[1:], FAILED)
 
 
+@pytest.mark.parametrize(
+    ("header", "delay_s"),
+    [
+        ("30", 30),
+        (" 2.5 ", 2.5),
+        ("1", 2),
+        ("9" * 400, 3600),
+        ("Thu, 01 Jan 1970 00:02:00 GMT", 20),
+        ("Thu Jan  1 00:02:00 1970", 20),
+        ("Thu, 01 Jan 1970 00:00:00 GMT", 2),
+        ("Thu, 01 Jan 99999999999999999999 00:00:00 GMT", 2),
+        ("-5", 2),
+        ("nan", 2),
+        ("", 2),
+    ],
+    ids=lambda value: str(value)[:30],
+)
+def test_retry_after_extends_the_delay_up_to_an_hour(header, delay_s):
+    assert notifications.retry_delay_s(1, notifications.parse_retry_after_s(header, now_s=100)) == delay_s
+
+
 def test_the_delay_doubles_up_to_five_minutes():
     assert [notifications.retry_delay_s(failures) for failures in (1, 2, 8, 9, 10**6)] == [2, 4, 256, 300, 300]
 
