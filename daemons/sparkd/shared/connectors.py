@@ -15,6 +15,8 @@ EXTENSIONS = "spark.sql.extensions"
 EXCLUDES = "spark.jars.excludes"
 #: The property whose value false turns off the conditional writes of sparkd-writes.jar.
 CONDITIONAL_WRITES = "spark.ha.conditionalWrites"
+#: Hadoop's own switch. Delta Lake 4.5 sends conditional writes without sparkd-writes.jar unless this property is false.
+S3A_CONDITIONAL_CREATE = "spark.hadoop.fs.s3a.create.conditional.enabled"
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +103,17 @@ def add_connector_properties(
             found.setdefault(key, name)
             if key == EXTENSIONS and name not in _split_comma_list(found[key]):
                 found[key] = ",".join([*_split_comma_list(found[key]), name])
+    if "s3" in installed:
+        found |= conditional_write_properties(found)
     return found | ({MARKER: ",".join(installed)} if installed else {})
+
+
+def conditional_write_properties(properties: Mapping[str, str]) -> dict[str, str]:
+    """Return Hadoop's switch with the value of CONDITIONAL_WRITES, if that is set. A job's true must replace the cluster's false."""
+    if CONDITIONAL_WRITES not in properties:
+        return {}
+    is_turned_off = properties[CONDITIONAL_WRITES].strip().lower() == "false"
+    return {S3A_CONDITIONAL_CREATE: "false" if is_turned_off else "true"}
 
 
 def exclude_delta_download(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:

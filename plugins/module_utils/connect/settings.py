@@ -12,7 +12,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, add_connector_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import (
+    EXTENSIONS,
+    add_connector_properties,
+    conditional_write_properties,
+)
 
 Variables = Mapping[str, Any]
 
@@ -83,6 +87,7 @@ def server_properties(variables: Variables) -> dict[str, str]:
         result |= _native_engine_properties(
             variables, job_defaults.computed_properties(variables) | recommended.explicit_properties(variables) | result
         )
+    result |= conditional_write_properties(result)
     if EXTENSIONS in result:
         result[EXTENSIONS] = add_connector_properties(result, connectors.connectors_for_version(variables))[EXTENSIONS]
     return result | _jar_and_listener_properties(variables, recommended.explicit_properties(variables) | result)

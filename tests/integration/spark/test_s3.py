@@ -9,7 +9,7 @@ import pytest
 from data_servers import NO_METADATA, Response, block, recipes, relay, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS
-from s3_jobs import APPENDED, append_twice, install
+from s3_jobs import APPENDED, append_twice, client_environment, install, local_submit
 from spark_runtimes import spark_environ
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
@@ -92,3 +92,26 @@ def test_the_hosts_check_reports_a_server_without_conditional_writes(tmp_path, v
         assert (len(optional.problems), len(optional.warnings)) == (0, 2)
         assert verify("unused") == Findings()
         assert s3.objects("lake") == []
+
+
+def test_delta_lake_commits_to_a_server_without_conditional_writes_after_they_are_turned_off(tmp_path):
+    conditional_paths = []
+
+    def reject_condition(path, headers, forward):
+        if "If-None-Match" in headers:
+            conditional_paths.append(path)
+            return Response(501, body=b"<Error><Code>NotImplemented</Code></Error>")
+        return forward()
+
+    program = tmp_path / "job.py"
+    program.write_text(
+        "from pyspark.sql import SparkSession\n"
+        "SparkSession.builder.getOrCreate().range(1).write.format('delta').save('s3a://lake/data/table')\n"
+    )
+    with seaweedfs(tmp_path) as s3, relay(s3, reject_condition) as endpoint:
+        variables = recipes(["S3"], s3) | {"spark_version": "4.3.0", "spark_s3_endpoint": endpoint, "spark_connectors": ["s3", "delta"]}
+        home = install(tmp_path, variables | {"spark_defaults": {"spark.ha.conditionalWrites": False}})
+        command = [*local_submit(home), "--conf", "spark.databricks.delta.snapshotPartitions=1", program]
+        done = subprocess.run(command, cwd=tmp_path, env=client_environment(home), capture_output=True, text=True, timeout=600)
+        assert (done.returncode, conditional_paths) == (0, []), done.stdout[-3000:] + done.stderr[-3000:]
+        assert f"lake/data/table/_delta_log/{0:020}.json" in s3.objects("lake/data/table")

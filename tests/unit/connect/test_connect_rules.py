@@ -169,3 +169,9 @@ def test_the_cache_cleaner_is_added_to_the_users_jars_and_listeners():
     properties = settings.server_properties(host)
     assert properties["spark.jars"] == "/opt/my jars/a.jar,/opt/cleaner.jar"
     assert properties["spark.extraListeners"] == "a.A,b.B,sparkha.CacheCleaner"
+
+
+def test_a_server_without_conditional_writes_also_turns_off_those_of_hadoop():
+    host = {**PLAIN, **JAR, "inventory_hostname": "a", "cluster_address": "a"}
+    properties = settings.server_properties(host | {"spark_connect_properties": {"spark.ha.conditionalWrites": False}})
+    assert properties["spark.hadoop.fs.s3a.create.conditional.enabled"] == "false"

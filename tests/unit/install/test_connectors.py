@@ -14,7 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog 
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command
-from sparkd.shared.connectors import CONDITIONAL_WRITES, EXCLUDES, EXTENSIONS, INSTALLED, add_connector_properties
+from sparkd.shared.connectors import CONDITIONAL_WRITES, EXCLUDES, EXTENSIONS, INSTALLED, S3A_CONDITIONAL_CREATE, add_connector_properties
 
 S3 = {"spark_connectors": ["s3"], "spark_s3_access_key": "hidden-1", "spark_s3_secret_key": "hidden-2\n", "spark_s3_region": ""}
 S3 |= {"spark_s3_endpoint": "http://s3.test:9000/", "spark_s3_locations": ["lake", "s3://a.b/c"], "spark_warehouse_dir": "s3a://tables/w"}
@@ -167,6 +167,22 @@ def test_preflight_accepts_delta_lake_on_s3_with_conditional_writes_or_after_the
 )
 def test_only_delta_lake_requires_an_s3_server_with_conditional_writes(variables, expected):
     assert connectors.s3_conditional_writes_mode(variables) == expected
+
+
+@pytest.mark.parametrize(
+    ("cluster", "job", "expected"),
+    [
+        ({}, {}, None),
+        ({CONDITIONAL_WRITES: " False"}, {}, "false"),
+        ({}, {CONDITIONAL_WRITES: "false"}, "false"),
+        ({CONDITIONAL_WRITES: "false"}, {CONDITIONAL_WRITES: "true"}, "true"),
+        ({S3A_CONDITIONAL_CREATE: "false"}, {}, "false"),
+    ],
+)
+def test_hadoops_conditional_writes_follow_the_property(cluster, job, expected):
+    defaults = add_connector_properties(cluster, ["s3"])
+    assert add_connector_properties(job, ["s3"], defaults).get(S3A_CONDITIONAL_CREATE) == expected
+    assert add_connector_properties(defaults | job, ["s3"]).get(S3A_CONDITIONAL_CREATE) == expected
 
 
 def test_a_driver_inherits_the_property_that_turns_conditional_writes_off():
