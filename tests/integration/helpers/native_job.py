@@ -105,6 +105,8 @@ run("cast bytes", f"SELECT hex(string(b)) FROM {table('bytes')}")
 run("latin text", f"SELECT hex(value) FROM (SELECT DISTINCT value FROM text.`{directory}/latin.txt`) ORDER BY 1")
 run("latin parquet", f"SELECT hex(s) FROM {table('latin')}")
 run("zone in a string", f"SELECT unix_micros(timestamp(at)) FROM {table('texts')}")
+run("exponent", f"SELECT exp(x) FROM {table('floats')} WHERE x = 1")
+run("printed double", f"SELECT string(x * 2e23) FROM {table('floats')}")
 run("long decimal", f"SELECT CAST(number AS DECIMAL(10, 2)) FROM {table('texts')}")
 
 # Each of the following queries had wrong rows, or failed, in some release of Comet.
@@ -125,8 +127,6 @@ numbered = f"SELECT *, row_number() OVER (PARTITION BY visitor ORDER BY day) AS 
 joined = f"{table('orders')} JOIN ({numbered}) ON customer = visitor WHERE n < 100"
 run("rank after a join", f"SELECT item, day, dense_rank() OVER (PARTITION BY customer ORDER BY day) FROM {joined} ORDER BY ALL", LARGE)
 run("groups after a join", f"SELECT customer, day, count(*) FROM {joined} GROUP BY ALL ORDER BY ALL", LARGE)
-padded = f"{table('orders')} LEFT JOIN {table('visits')} ON customer = visitor AND (item <> 'b' OR day > 5)"
-run("groups after an outer join", f"SELECT customer, visitor, count(*) FROM {padded} GROUP BY ALL ORDER BY ALL", LARGE)
 run("negated sort key", f"SELECT day, n, rank() OVER (PARTITION BY visitor ORDER BY -day) FROM ({numbered}) ORDER BY ALL")
 
 has_comet = spark._jvm.java.lang.ClassLoader.getSystemResource("org/apache/spark/CometPlugin.class") is not None

@@ -13,6 +13,8 @@ import org.apache.spark.sql.catalyst.expressions.UnaryExpression;
 import org.apache.spark.sql.types.BinaryType;
 import org.apache.spark.sql.types.DataType;
 import org.apache.spark.sql.types.DecimalType;
+import org.apache.spark.sql.types.DoubleType;
+import org.apache.spark.sql.types.FloatType;
 import org.apache.spark.sql.types.StringType;
 import org.apache.spark.sql.types.TimestampType;
 
@@ -43,6 +45,9 @@ final class Expressions {
         }
         if (has(from, StringType.class) && has(to, DecimalType.class)) {
             return "A cast from string to decimal must round a number with more than 38 digits";
+        }
+        if ((has(from, FloatType.class) || has(from, DoubleType.class)) && has(to, StringType.class)) {
+            return "A cast from a floating-point number to string must print the same digits as Java";
         }
         return null;
     }

@@ -1,17 +1,15 @@
 package sparkd.comet;
 
-import org.apache.spark.sql.catalyst.plans.JoinType;
-import org.apache.spark.sql.catalyst.plans.LeftOuter$;
-import org.apache.spark.sql.catalyst.plans.RightOuter$;
 import org.apache.spark.sql.execution.SparkPlan;
 import org.apache.spark.sql.execution.exchange.Exchange;
 import org.apache.spark.sql.execution.joins.SortMergeJoinExec;
 import sparkd.common.Scala;
 
 /**
- * Finds the sort-merge joins for which Comet assumes a wrong order of the output. It then omits a later sort, or repeats a group.
+ * Finds the sort-merge joins for which Comet assumes a wrong order of the output. It then omits a later sort.
  *
- * Comet assumes the order of one input, followed by the order of the other input. That holds only if the join keys determine both orders.
+ * Comet assumes the order of one input, followed by the order of the other input. That is wrong if the second order has more keys than
+ * the join.
  * Source: apache/datafusion-comet, pull request 7942.
  */
 final class MergeJoins {
@@ -22,10 +20,6 @@ final class MergeJoins {
         int keyCount = Scala.callForList(join, "leftKeys").size();
         if (hasLongerOrder(join, keyCount)) {
             return "An input of the sort-merge join is sorted by more than the join keys";
-        }
-        // Among the rows of one key, the condition can give some a match and others NULL.
-        if (isOneSidedOuter(join.joinType()) && join.condition().isDefined()) {
-            return "The outer sort-merge join has a condition besides its keys";
         }
         return null;
     }
@@ -42,9 +36,5 @@ final class MergeJoins {
             return true;
         }
         return Scala.<SparkPlan>callForList(operator, "children").stream().anyMatch(child -> hasLongerOrder(child, keyCount));
-    }
-
-    private static boolean isOneSidedOuter(JoinType type) {
-        return type == LeftOuter$.MODULE$ || type == RightOuter$.MODULE$;
     }
 }

@@ -31,8 +31,6 @@ public class NativeEngine implements SparkPlugin {
         {"spark.comet.convert.oneRowRelation.enabled", "false"},
         // This reader drops rows for some filters, and after some changes of a table's schema.
         {"spark.comet.scan.icebergNative.enabled", "false"},
-        // Comet assumes that -x has the order of x, and omits a sort by -x.
-        {"spark.comet.expression.UnaryMinus.enabled", "false"},
         // Comet's own writers would bypass the committers and the checks of the executors' file system.
         {"spark.comet.write.parquet.enabled", "false"},
         {"spark.comet.write.iceberg.enabled", "false"},
@@ -41,6 +39,16 @@ public class NativeEngine implements SparkPlugin {
         {"spark.comet.datafusion.execution.sort_in_place_threshold_bytes", String.valueOf(Integer.MAX_VALUE)},
         {"spark.comet.exec.respectDataFusionConfigs", "true"},
         {"spark.sql.extendedExplainProviders", "org.apache.comet.ExtendedExplainInfo"},
+    };
+    /** Spark runs each operator that has one of these expressions. */
+    private static final String[] DISABLED_EXPRESSIONS = {
+        // Comet assumes that -x has the order of x, and omits a sort by -x.
+        "UnaryMinus",
+        // The last digit of these functions differs between Rust and Java.
+        "Acos", "Acosh", "Asin", "Asinh", "Atan", "Atan2", "Atanh", "Cbrt", "Cos", "Cosh", "Cot", "Csc", "Exp", "Expm1", "Log", "Log10",
+        "Log2", "Logarithm", "Pow", "Sec", "Sin", "Sinh", "Tan", "Tanh",
+        // Dataset.show formats its rows with this expression, and Comet prints some floating-point numbers with other digits.
+        "ToPrettyString",
     };
 
     private final SparkPlugin comet;
@@ -110,6 +118,9 @@ public class NativeEngine implements SparkPlugin {
     private static void configure(SparkConf conf) {
         for (String[] setting : DEFAULTS) {
             conf.setIfMissing(setting[0], setting[1]);
+        }
+        for (String expression : DISABLED_EXPRESSIONS) {
+            conf.setIfMissing("spark.comet.expression." + expression + ".enabled", "false");
         }
         conf.set("spark.shuffle.manager", SHUFFLE_MANAGER);
         prepend(conf, "spark.sql.extensions", Fallbacks.class.getName());
