@@ -18,7 +18,7 @@ class ActionModule(HostAction):
             java.validate_java_home(self.variables, *self._run_java_version_test(home))
             return
         host = Provisioner(self, self.task_vars, self.result, self._task.check_mode)
-        wanted = runtimes.runtime_requirements(self.variables.__getitem__, self.variables["cluster_spark_lines"])
+        wanted = runtimes.runtime_requirements(self.variables.get, self.variables["cluster_spark_lines"])
         cache_valid_s = self.variables["java_apt_cache_valid_s"]
         home = host.find_or_install_runtime("java", wanted, cache_valid_s)
         if home != host.host_survey["java_link"] and home in host.host_survey["javas"]:

@@ -25,7 +25,7 @@ class ActionModule(HostAction):
         if arguments["state"] == "absent":
             self._remove_runtimes(host)
             return
-        wanted = runtimes.runtime_requirements(self.variables.__getitem__, self.variables["cluster_spark_lines"], host.root)
+        wanted = runtimes.runtime_requirements(self.variables.get, self.variables["cluster_spark_lines"], host.root)
         if arguments["state"] == "usable":
             try:
                 self._ensure_python_for_modules(host, wanted, arguments["needed_for"])

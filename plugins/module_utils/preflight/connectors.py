@@ -15,8 +15,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import parse_version
 
 VARIABLE = "spark_connectors"
 S3_VARIABLES = tuple(f"spark_s3_{name}" for name in ("endpoint", "region", "access_key", "secret_key", "locations"))
@@ -28,6 +30,8 @@ _NATIVE_PROCESSORS = {
     "x86_64": ("x86-64-v3", ("abm", "avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "movbe", "xsave")),
     "aarch64": ("Neoverse N1", ("asimddp", "asimdrdm", "atomics", "crc32", "fphp", "lrcpc")),
 }
+#: The newest symbol version that libcomet.so imports on either processor, as `readelf --version-info` lists it.
+NATIVE_MIN_GLIBC = "2.30"
 _LISTS = (VARIABLE, "spark_extra_versions", "spark_s3_locations", "spark_maven_repositories")
 
 
@@ -94,6 +98,18 @@ def check_native_engine_cpu(needs: NeedsByHost, facts: FactsByHost) -> Iterator[
         if missing := [flag for flag in required if flag not in found["cpu_flags"]]:
             problem = f"The native engine needs a processor of the level {level}, but this host's processor lacks {', '.join(missing)}."
             fix = f"give a virtual machine its host's processor type, use another host, or remove {native_engine.CONNECTOR}."
+            yield Problem((host,), VARIABLE, native_engine.CONNECTOR, problem, fix)
+
+
+def check_native_engine_glibc(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
+    """Reject a C library that is too old for the native engine. Another rule reports a host without glibc."""
+    for host, probe in probes.items():
+        if not needs.get(host) or not needs[host]["native_engine"] or "survey" not in probe:
+            continue
+        glibc = probe["survey"]["glibc"]
+        if glibc and parse_version(glibc) < parse_version(NATIVE_MIN_GLIBC):
+            problem = f"The native engine needs glibc {NATIVE_MIN_GLIBC} or later, but this host has glibc {glibc}."
+            fix = f"upgrade the operating system, use another host, or remove {native_engine.CONNECTOR}."
             yield Problem((host,), VARIABLE, native_engine.CONNECTOR, problem, fix)
 
 

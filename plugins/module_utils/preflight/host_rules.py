@@ -128,6 +128,7 @@ def run_host_checks(cluster: ProbedCluster, selected: SelectedLayout) -> list[Pr
         *connect.check_connect_jar_installed(needs, cluster.host_facts),
         *connectors.check_s3_event_log_support(needs, cluster.host_facts),
         *connectors.check_native_engine_cpu(needs, cluster.host_facts),
+        *connectors.check_native_engine_glibc(needs, cluster.probes),
         *accounts.check_host_account_ids(needs, cluster.all_probes),
         *runtime_versions.check_mixed_versions(needs, cluster.all_probes),
         *layout.check_duplicate_addresses(selected.hosts, selected.addresses),

@@ -586,7 +586,7 @@ argument_specs:
       python_version:
         description: >-
           Minor version of the hosts' Python, from 3.11 to 3.15. If empty, a deployed host keeps its Python, and a new host gets the version
-          that most hosts can use.
+          that most hosts can use. That version must not be too new for spark_version.
         type: raw
         default: ""
       python_archive:

@@ -30,7 +30,7 @@ from runtime_hosts import (
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import runtime_versions, system
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors, runtime_versions, system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import StorageRequest
 from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import choose_key_type
@@ -79,6 +79,24 @@ def test_a_host_that_uses_an_archive_follows_its_checksum() -> None:
     assert runtimes.plan_python_installation(found, wanted()).found == old
 
 
+@pytest.mark.parametrize("link", ["", "/usr/bin/python3"], ids=["new host", "deployed host"])
+@pytest.mark.parametrize(
+    ("variables", "expected"),
+    [
+        ({"spark_version": "3.5.9"}, "3.12"),
+        ({"spark_version": "4.0.4", "spark_python": survey.PYTHON_LINK}, "3.12"),
+        ({"spark_version": "4.1.4"}, "3.14"),
+        ({"spark_extra_versions": ["3.5.9"]}, "3.14"),
+        ({"spark_version": "3.5.9", "python_version": "3.14"}, "3.14"),
+        ({"spark_version": "3.5.9", "spark_python": "/opt/venv/bin/python"}, "3.14"),
+    ],
+)
+def test_a_python_that_is_too_new_for_spark_version_is_not_selected(variables: dict[str, Any], expected: str, link: str) -> None:
+    found = host("ubuntu 26.04", "3.14", python_link=link)
+    plan = runtimes.plan_python_installation(found, wanted(**variables))
+    assert runtimes.planned_version("python", found, plan) == expected
+
+
 def test_python_version_selects_the_package() -> None:
     found = host("rocky 9", "3.9", pythons={"/usr/bin/python3.12": ["3.12", ""]})
     assert runtimes.plan_python_installation(found, wanted(python_version=3.11)).expected_path == "/usr/bin/python3.11"
@@ -95,7 +113,8 @@ def test_python_version_selects_the_package() -> None:
         (host("centos 7", systemd="219"), need(), "systemd", "239", False),
         (host("centos 7", glibc="2.17"), need(), "glibc", "2.28", False),
         (host("rocky 9", "3.9"), need("/usr/bin/python3"), "spark_python", "PySpark 4.3 requires Python 3.11", False),
-        (host("ubuntu 26.04", "3.14"), need(spark_version="3.5.9"), "spark_python", "PySpark 3.5 does not support", True),
+        (host("ubuntu 26.04", "3.14"), need(spark_extra_versions=["3.5.9"]), "spark_python", "PySpark 3.5 does not support", True),
+        (host("ubuntu 26.04", "3.14"), need(spark_version="3.5.9", cluster_bundle="/b"), "python_archive", "3.12 or 3.13, but", False),
         (host("rocky 9"), need() | {"debian_sources": {"zookeeper_source": "package"}}, "zookeeper_source", "Debian or Ubuntu", False),
         (host("debian 12", "3.11"), need(**PYTHON_ARCHIVE), "python_archive", "not used", True),
     ],
@@ -342,3 +361,11 @@ def test_fips_mode_selects_an_ecdsa_key_and_keeps_it(tmp_path: Path) -> None:
     assert choose_key_type(tmp_path, "alice@laptop", False, flag) == "ecdsa"
     flag.write_text("1\n")
     assert choose_key_type(tmp_path, "spark@a", False, flag) == "ecdsa"
+
+
+def test_only_a_host_that_runs_the_native_engine_needs_a_newer_glibc() -> None:
+    versions = {"old": "2.28", "oldest accepted": "2.30", "new": "2.100", "master": "2.28"}
+    probes = {name: {"survey": host("rhel 8.10", glibc=version)} for name, version in versions.items()} | {"unreachable": {}}
+    needs = {name: {"native_engine": name != "master"} for name in probes}
+    (problem,) = connectors.check_native_engine_glibc(needs, probes)
+    assert (problem.hosts, problem.variable, problem.warning) == (("old",), "spark_connectors", False)

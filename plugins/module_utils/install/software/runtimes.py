@@ -12,9 +12,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import survey as surveys
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms import Package
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import ROOT, Survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK, ROOT, Survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import parse_version
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import (
+    parse_version,
+    spark_supports_python,
+)
 
 #: The oldest Python that runs this collection's modules.
 MIN_MODULE_PYTHON = (3, 11)
@@ -76,10 +79,24 @@ def runtime_requirements(get: Callable[[str], Any], lines: Mapping[str, Mapping[
         "spark": minor_versions,
         "cache_dir": str(get("cluster_cache_dir") or ""),
         "bundle": str(get("cluster_bundle") or ""),
-        "python": [version for version in PYTHONS if str(get("python_version") or version) == version],
+        "python": _allowed_pythons(get, minor_versions[0]),
         "java": [str(major) for major in sorted(set.intersection(*supported) if supported else ()) if java_version in (0, major)],
         **{f"{kind}_checksum": str(get(f"{kind}_archive_checksum") or "") if get(f"{kind}_archive") else "" for kind in ("python", "java")},
     }
+
+
+def _allowed_pythons(get: Callable[[str], Any], spark_minor_version: str) -> list[str]:
+    """Return the Python versions that a host may use.
+
+    Extra Spark versions do not restrict them, because their jobs can select an extra Python, and all other jobs would have to change too.
+    """
+    requested = str(get("python_version") or "")
+    if requested:
+        return [version for version in PYTHONS if version == requested]
+    pyspark_interpreter = get("spark_python") or PYTHON_LINK
+    if pyspark_interpreter != PYTHON_LINK:
+        return list(PYTHONS)
+    return [version for version in PYTHONS if spark_supports_python(spark_minor_version, version)]
 
 
 def restrict_to_version(wanted: Request, kind: str, version: str) -> Request:
