@@ -23,6 +23,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import TracebackType
+from typing import Any
 
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
@@ -70,10 +71,10 @@ def find_jars(scratch: Path) -> Path | None:
 
 
 @contextlib.contextmanager
-def connect(endpoints: str) -> Iterator[KazooClient]:
+def connect(endpoints: str, **options: Any) -> Iterator[KazooClient]:
     """Yield a client whose session survives the restarts of servers."""
     retry = KazooRetry(max_tries=-1, max_delay=1, deadline=START_TIMEOUT_S)
-    client = KazooClient(endpoints, timeout=60, connection_retry=retry.copy(), command_retry=retry)
+    client = KazooClient(endpoints, timeout=60, connection_retry=retry.copy(), command_retry=retry, **options)
     client.start(START_TIMEOUT_S)
     try:
         yield client
@@ -95,6 +96,7 @@ class Server:
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     java_options: tuple[str, ...] = ()
     java: str = JAVA
+    peer_host: str = "127.0.0.1"  # The name or loopback address at which the other servers reach this server.
 
     @property
     def endpoint(self) -> str:
@@ -104,7 +106,7 @@ class Server:
     @property
     def line(self) -> str:
         """server.N of zoo.cfg."""
-        return f"server.{self.myid}=127.0.0.1:{self.peer_port}:{self.election_port}"
+        return f"server.{self.myid}={self.peer_host}:{self.peer_port}:{self.election_port}"
 
     @property
     def log(self) -> Path:

@@ -1,4 +1,4 @@
-"""The Java agent behind zookeeper_leader_timeout_ms, with the ZooKeeper versions of Spark 4.3 and 3.5."""
+"""The Java agent behind zookeeper_leader_timeout_ms, with the ZooKeeper versions of Spark 4.3 and 3.5, and with zookeeper_version."""
 
 import subprocess
 import time
@@ -8,6 +8,7 @@ import pytest
 from ensemble import Ensemble, connect
 from spark_programs import home_of
 from spark_runtimes import jdk_program
+from zookeeper_release import fetch_release_jars
 
 FILES = Path(__file__).resolve().parents[2] / "roles/zookeeper/files"
 AGENT_OPTION = f"-javaagent:{FILES}/leader-timeout.jar=4000"
@@ -44,10 +45,14 @@ def write_through(server):
         client.create("/write-", sequence=True)
 
 
-@pytest.mark.parametrize("version", ["4.3", pytest.param("3.5", marks=pytest.mark.interop)])
-def test_the_followers_leave_each_silent_leader(version, tmp_path):
+@pytest.mark.parametrize(
+    ("version", "source"),
+    [("4.3", "spark"), pytest.param("3.5", "spark", marks=pytest.mark.interop), pytest.param("4.3", "archive", marks=pytest.mark.gate)],
+)
+def test_the_followers_leave_each_silent_leader(version, source, tmp_path):
     home = home_of(version)
-    ensemble = Ensemble(home / "jars", tmp_path, settings=SETTINGS)
+    jars = home / "jars" if source == "spark" else fetch_release_jars()
+    ensemble = Ensemble(jars, tmp_path, settings=SETTINGS)
     for server in ensemble.servers:
         server.java = jdk_program(home, "java")
         server.java_options = (AGENT_OPTION,)

@@ -10,6 +10,7 @@ from kazoo.security import make_digest_acl
 from spark_programs import home_of
 from spark_runtimes import jdk_program
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.zookeeper_release import has_security_fixes
 from probes import fourletter
 
 #: The small snapCount makes the servers write snapshots as well as logs. The long timeouts suit a busy machine.
@@ -41,3 +42,9 @@ def test_a_rolling_downgrade_keeps_the_data_and_the_sessions(zookeeper_jars: Pat
 
         assert {path: client.retry(client.get, path)[0] for path in records} == records
         assert client.retry(client.get_acls, "/record-0")[0] == ACL
+
+
+def test_the_zookeeper_in_spark_still_lacks_the_security_fixes(zookeeper_jars: Path) -> None:
+    """If this test fails, limit preflight's warning about zookeeper_source: spark, and update the production checklist."""
+    (jar,) = zookeeper_jars.glob("zookeeper-[0-9]*.jar")
+    assert not has_security_fixes(jar.stem)

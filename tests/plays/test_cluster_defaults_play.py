@@ -49,7 +49,7 @@ def expect(values):
         ),
         ({"spark_silence_timeout_s": 0}, NO_SILENCE_TIMEOUT),
         (
-            {"spark_daemons": "apache", "cluster_secure": False, "spark_version": "3.5.9"},
+            {"spark_daemons": "apache", "cluster_secure": False, "spark_version": "3.5.9", "zookeeper_source": "archive"},
             {
                 "cluster_secure": False,
                 "zookeeper_tls": False,

@@ -27,7 +27,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target
 
 PLATFORM = f"{sys.version_info.major}.{sys.version_info.minor}-{platform.machine()}"
-ZOOKEEPER = "/zookeeper/zookeeper-3.9.5/apache-zookeeper-3.9.5-bin.tar.gz"
+ZOOKEEPER = "/zookeeper/zookeeper-3.9.7/apache-zookeeper-3.9.7-bin.tar.gz"
 SPARK_FILES = {"jars/scala-library-2.13.18.jar": b"s", "jars/zookeeper-3.9.5.jar": b"z", "python/lib/py4j-0.10.9.9-src.zip": b"p"}
 
 
@@ -220,7 +220,7 @@ def test_all_download_tasks_fill_an_empty_cache_from_the_bundle(site: Path, tmp_
     local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_pipelining": True}
     (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "x64", "gather_facts": False, "vars": local, "tasks": tasks}]))
     playbook("-i", site / "hosts.json", tmp_path / "play.yml", PIP_NO_INDEX="1", PIP_FIND_LINKS="", PIP_CONFIG_FILE=os.devnull)
-    for name in ("spark-4.3.0.tar", "spark-3.5.9.tar", "zookeeper-3.9.5-spark-4.3.0.tar", "apache-zookeeper-3.9.5-bin.tar.gz"):
+    for name in ("spark-4.3.0.tar", "spark-3.5.9.tar", "zookeeper-3.9.5-spark-4.3.0.tar", "apache-zookeeper-3.9.7-bin.tar.gz"):
         assert (cache / name).read_bytes() == (site / "cache" / name).read_bytes()
     assert (cache / "jdk.tgz").read_bytes() == b"arm"
     assert list(cache.glob("sparkd-*.tar")) and list(cache.glob("spark-ha-tools-*.tar"))

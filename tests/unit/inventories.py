@@ -84,7 +84,8 @@ def inventory(
     values, own = {}, {}
     for number, host in enumerate(names):
         own[host] = {"ansible_host": f"192.168.88.{82 + number}", **(everyone or {}), **(hosts or {}).get(host, {})}
-        values[host] = {**PLAIN, "spark_daemons": "apache", "cluster_address": host, **own[host]}
+        # With the default source of ZooKeeper, every open cluster would get a warning.
+        values[host] = {**PLAIN, "spark_daemons": "apache", "zookeeper_source": "archive", "cluster_address": host, **own[host]}
     return preflight_model.Inventory(
         groups={"all": names, "ungrouped": [], **members}, values=values, given=own, specs=SPECS, lines=LINES, **more
     )

@@ -30,6 +30,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     single_sign_on,
     table_catalog,
     timers,
+    zookeeper_release,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import addresses as preflight_addresses
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
@@ -105,6 +106,7 @@ def run_inventory_checks(inventory: Inventory) -> list[Problem]:
         *preflight_lines.check_spark_and_java_versions(inventory),
         *preflight_paths.check_inventory_paths(inventory),
         *preflight_sources.check_software_sources(inventory),
+        *zookeeper_release.check_zookeeper_release(inventory),
         *accounts.check_inventory(inventory),
         *security.check_security_variables(inventory),
         *single_sign_on.check_oidc_settings(inventory),

@@ -13,7 +13,7 @@ argument_specs:
         default: spark
       zookeeper_version:
         description: ZooKeeper version to download if zookeeper_source is archive. The other sources determine the version themselves.
-        default: 3.9.5
+        default: 3.9.7
       zookeeper_mirrors:
         description: >-
           Base URLs of Apache mirrors, tried in order. The .sha512 file comes only from the last mirror. Keep Apache's own server last.

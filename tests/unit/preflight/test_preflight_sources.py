@@ -15,8 +15,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     [
         ({"spark_source": "local"}, "spark_local_file", "the path of the Spark distribution", False),
         ({"scala_source": "archive"}, "scala_checksum", "scala_source: spark", False),
-        ({"zookeeper_version": "3.8.4"}, "zookeeper_version", "zookeeper_source: archive", True),
-        ({"zookeeper_admin_enabled": True}, "zookeeper_admin_enabled", "zookeeper_source: archive", True),
+        ({"zookeeper_source": "spark", "zookeeper_version": "3.8.4"}, "zookeeper_version", "zookeeper_source: archive", True),
+        ({"zookeeper_source": "spark", "zookeeper_admin_enabled": True}, "zookeeper_admin_enabled", "zookeeper_source: archive", True),
         ({"spark_extra_versions": ["3.5.8"]}, "spark_extra_versions", 'spark_extra_checksums: {"3.5.8"', False),
     ],
 )
