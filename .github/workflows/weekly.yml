@@ -10,6 +10,20 @@ permissions:
   contents: read
 
 jobs:
+  outdated:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with: {python-version-file: pyproject.toml}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - name: Compare the pinned downloads with their newest releases
+        run: make outdated
+
   # scripts/release-check defines the parts and their commands.
   parts:
     runs-on: ubuntu-24.04
