@@ -181,6 +181,11 @@ differential: tools-check-java
 	@$(stage) "Differential test-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_DIFFERENTIAL=$(SEQUENCES) \
 	  pytest -q tests/integration/apache/test_differential.py
 
+.PHONY: native-differential
+native-differential: tools-check-java-connectors
+	@$(stage) "Differential test of the native engine-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_NATIVE_DIFFERENTIAL=full \
+	  pytest -q -rP tests/integration/spark/test_native_differential.py
+
 # Playbook and deployment tests
 
 .PHONY: plays
