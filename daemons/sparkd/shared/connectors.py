@@ -68,7 +68,7 @@ CONNECTORS = {
     # This plugin is not part of delta, because its gRPC and Protocol Buffers would replace the versions in users' own jars.
     "delta-connect": Connector(
         # The plugin needs a newer protobuf-java than it declares.
-        {"4.1.0": "io.delta:delta-connect-server_{minor}_{scala}:4.4.1 com.google.protobuf:protobuf-java:3.25.8"},
+        {"4.1.0": "io.delta:delta-connect-server_{minor}_{scala}:4.4.1 com.google.protobuf:protobuf-java:3.25.9"},
         {
             "spark.connect.extensions.relation.classes": "org.apache.spark.sql.connect.delta.DeltaRelationPlugin",
             "spark.connect.extensions.command.classes": "org.apache.spark.sql.connect.delta.DeltaCommandPlugin",
