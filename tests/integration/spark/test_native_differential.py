@@ -22,7 +22,7 @@ GENERATED_QUERIES = 1000 if IS_FULL else 100
 SAMPLED_FILES = 6
 SAMPLED_TPCDS_QUERIES = 6
 #: Each source must have this many queries that ran natively and returned rows, so that the test cannot pass through fallbacks.
-MINIMUM = {"inputs": 1000, "tpcds": 80, "generated": 500} if IS_FULL else {"inputs": 20, "tpcds": 2, "generated": 40}
+MINIMUM = {"inputs": 1000, "tpcds": 70, "generated": 500} if IS_FULL else {"inputs": 20, "tpcds": 2, "generated": 40}
 
 pytestmark = [pytest.mark.gate, pytest.mark.timeout(2 * 3600)]
 

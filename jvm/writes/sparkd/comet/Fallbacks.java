@@ -16,6 +16,8 @@ import org.apache.spark.sql.execution.FileSourceScanExec;
 import org.apache.spark.sql.execution.SparkPlan;
 import org.apache.spark.sql.execution.datasources.parquet.ParquetFileFormat;
 import org.apache.spark.sql.execution.joins.SortMergeJoinExec;
+import org.apache.spark.sql.types.ArrayType;
+import org.apache.spark.sql.types.TimestampType;
 import scala.runtime.BoxedUnit;
 import sparkd.common.Scala;
 
@@ -68,6 +70,9 @@ public class Fallbacks implements SparkSessionExtensionsProvider {
         private String checkFiles(FileSourceScanExec scan) {
             if (scan.relation().fileFormat().getClass() != ParquetFileFormat.class) {
                 return null; // Comet reads no other format.
+            }
+            if (scan.requiredSchema().existsRecursively(type -> type instanceof ArrayType && Expressions.has(type, TimestampType.class))) {
+                return "In Parquet's legacy format for arrays, Comet misreads timestamps before 1677 and after 2262";
             }
             String jobDirectory = context.isLocal() ? null : context.conf().get("spark.executorEnv.SPARKD_JOB_DIR", null);
             List<FileStatus> files = ScannedFiles.list(scan);

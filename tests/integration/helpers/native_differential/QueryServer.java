@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import org.apache.commons.lang3.exception.ExceptionUtils;
 import org.apache.spark.sql.SparkSessionExtensions;
 import org.apache.spark.sql.SparkSessionExtensionsProvider;
 import org.apache.spark.sql.catalyst.InternalRow;
@@ -92,7 +93,7 @@ public class QueryServer implements SparkSessionExtensionsProvider {
                 runQuery(session.sql(request.sql()).queryExecution(), request.action().equals("query if native"), response);
             }
         } catch (Throwable error) {
-            response.error = error.toString();
+            response.error = error + " Root cause: " + ExceptionUtils.getRootCause(error);
         }
         for (String key : request.settings().keySet()) {
             if (previous.containsKey(key)) {

@@ -14,6 +14,8 @@ SCAN_OPERATORS = re.compile(r"Comet\w*(Scan|ColumnarToRow|EmptyRelation|Subquery
 #: These aggregates add floating-point numbers in an unspecified order.
 SUMS = re.compile(r"(?i)\b(try_)?(sum|avg|mean|std\w*|var\w+|covar\w+|corr|regr_\w+|skewness|kurtosis)\s*\(")
 SUM_TOLERANCE = 1e-11
+#: No fallback can prevent this failure, because only a file's rows show it.
+INVALID_UTF8 = re.compile(r"(?is)FAILED_READ_FILE.*Root cause:.*(non|invalid) utf-?8")
 #: Two rows keep their order in all of these attempts with a probability of 1 in 4,096.
 ROW_ORDERS = 12
 
@@ -25,6 +27,7 @@ class Outcome(enum.Enum):
     ORDINARY = "no native operator"
     BOTH_FAIL = "fails in both engines"
     NONDETERMINISTIC = "nondeterministic in Spark"
+    INVALID_UTF8 = "fails natively on a file with invalid UTF-8, as documented"
     DIFFERENT = "different"
 
 
@@ -51,7 +54,7 @@ class Report:
     def __str__(self):
         counts = Counter(self.outcomes.values())
         lines = [f"{counts[outcome]:6} {outcome.value}" for outcome in Outcome]
-        return "\n".join([*lines, f"{len(self.merge_joins):6} of all these had a native sort-merge join"])
+        return "\n".join([*lines, f"{len(self.merge_joins):6} of all these queries had a native sort-merge join"])
 
     def compare(self, server, query):
         """Run a query with and without the engine. If its plan has a broadcast, also run it natively without broadcast joins."""
@@ -59,8 +62,10 @@ class Report:
 
     def _find_outcome(self, server, query):
         native = server.query_if_native(query.sql, query.settings)
-        if not native.error and not any(name.startswith("Comet") for name in native.operators) and not native.types:
+        if native is None:
             return Outcome.ORDINARY
+        if INVALID_UTF8.search(native.error):
+            return Outcome.INVALID_UTF8
         expected = server.query(query.sql, query.settings | ORDINARY)
         runs = [(query.settings, native)]
         if any("Broadcast" in name for name in native.operators):

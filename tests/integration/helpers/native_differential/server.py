@@ -65,8 +65,10 @@ class Server:
         return self._request("query", sql, settings)
 
     def query_if_native(self, sql, settings):
-        """Plan a query, and run it only if the plan has a native operator."""
-        return self._request("query if native", sql, settings)
+        """Run a query, or return None if its plan has no native operator."""
+        result = self._request("query if native", sql, settings)
+        has_run = result.error or result.types
+        return result if has_run else None
 
     def create_view(self, name, path):
         error = self.execute(f"CREATE OR REPLACE TEMPORARY VIEW {name} USING parquet OPTIONS (path '{path}')")
