@@ -59,7 +59,8 @@ TEMPLATES = {
     "double": """
         ({double} + {double}); ({double} * {int}); try_divide({double}, {double}); try_divide({long}, {int}); double({decimal})
         (- {double}); abs({double}); sqrt({double}); round({double}, 1); nanvl({double}, {double}); try_cast({string} AS DOUBLE)
-        signum({double}); exp({double}); ln({double}); log10({double}); pow({double}, {double}); sin({double}); months_between({date}, {date})""",
+        signum({double}); exp({double}); ln({double}); log10({double}); pow({double}, {double}); sin({double})
+        months_between({date}, {date})""",
     "decimal": """
         ({decimal} + {decimal}); ({decimal} - {int}); try_multiply({decimal}, {decimal}); try_divide({decimal}, {decimal}); abs({decimal})
         try_mod({decimal}, {decimal}); round({decimal}, 1); round({decimal}, -1); bround({decimal}, 1); floor({decimal}); ceil({decimal})
