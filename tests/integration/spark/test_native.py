@@ -129,7 +129,7 @@ def test_a_native_job_spills_and_recomputes_lost_shuffle_files(tmp_path, home, h
 
 
 def test_the_recipe_for_client_mode(tmp_path, home):
-    (tmp_path / "report.py").write_text(APPENDS)
+    (tmp_path / "report.py").write_text(APPENDS.removesuffix("os.kill(os.getpid(), signal.SIGKILL)\n"))
     environ = client_environment(home) | {"SPARKD_ATTEMPT": "2", "PATH": f"{home}/bin:{os.environ['PATH']}"}
     command = block("Client mode", "sh", page="native-engine.md").replace("report.py", '"$@" report.py .')
 
