@@ -22,6 +22,8 @@ CONFIGURATION = """
 grep -rv '^#' /etc/spark/spark-defaults.conf /etc/spark/portable-defaults.conf /etc/zookeeper/zoo.cfg /etc/systemd/system/spark-*.* \
   /etc/systemd/system/zookeeper.service
 """
+#: Release 0.8.0 lacks this line, which keeps its behavior on a newer ZooKeeper.
+ZOOKEEPER_PEER_SETTING = "/etc/zookeeper/zoo.cfg:ssl.quorum.clientHostnameVerification=false"
 #: Prints a daemon's settings, including those that its unit sets.
 DAEMON_SETTINGS = """
 cd /
@@ -112,7 +114,11 @@ def test_work_continues_through_an_upgrade_with_an_unchanged_inventory(lab, work
     settings = deployed_settings(lab)
     environments = python_environments(lab)
     upgrade(lab)
-    assert deployed_settings(lab) == settings
+    upgraded_settings = deployed_settings(lab)
+    for host in lab.hosts:
+        if ZOOKEEPER_PEER_SETTING not in settings[host]:
+            upgraded_settings[host].remove(ZOOKEEPER_PEER_SETTING)
+    assert upgraded_settings == settings
     # A release with other default packages builds a new environment, but the running streams still need the old one.
     assert python_environments(lab) >= environments
     kill_the_leader(lab)
