@@ -15,6 +15,8 @@ EXTENSIONS = "spark.sql.extensions"
 EXCLUDES = "spark.jars.excludes"
 #: The property whose value false turns off the conditional writes of sparkd-writes.jar.
 CONDITIONAL_WRITES = "spark.ha.conditionalWrites"
+#: Hadoop's own switch. Delta Lake 4.5 sends conditional writes without sparkd-writes.jar unless this property is false.
+S3A_CONDITIONAL_CREATE = "spark.hadoop.fs.s3a.create.conditional.enabled"
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,14 +68,14 @@ CONNECTORS = {
     # This plugin is not part of delta, because its gRPC and Protocol Buffers would replace the versions in users' own jars.
     "delta-connect": Connector(
         # The plugin needs a newer protobuf-java than it declares.
-        {"4.1.0": "io.delta:delta-connect-server_{minor}_{scala}:4.4.1 com.google.protobuf:protobuf-java:3.25.8"},
+        {"4.1.0": "io.delta:delta-connect-server_{minor}_{scala}:4.4.1 com.google.protobuf:protobuf-java:3.25.9"},
         {
             "spark.connect.extensions.relation.classes": "org.apache.spark.sql.connect.delta.DeltaRelationPlugin",
             "spark.connect.extensions.command.classes": "org.apache.spark.sql.connect.delta.DeltaCommandPlugin",
         },
     ),
     # Only the jobs that select this engine load it. See native_engine.py.
-    "comet": Connector({"4.1.0": "org.apache.datafusion:comet-spark-spark{minor}_{scala}:1.2.0"}),
+    "comet": Connector({"4.1.0": "org.apache.datafusion:comet-spark-spark{minor}_{scala}:1.3.0"}),
     "kafka": Connector({"": "org.apache.spark:spark-sql-kafka-0-10_{scala}:{spark}"}, settings=("spark.kafka.",)),
     "postgresql": Connector({"": "org.postgresql:postgresql:42.7.15"}),
 }
@@ -101,7 +103,17 @@ def add_connector_properties(
             found.setdefault(key, name)
             if key == EXTENSIONS and name not in _split_comma_list(found[key]):
                 found[key] = ",".join([*_split_comma_list(found[key]), name])
+    if "s3" in installed:
+        found |= conditional_write_properties(found)
     return found | ({MARKER: ",".join(installed)} if installed else {})
+
+
+def conditional_write_properties(properties: Mapping[str, str]) -> dict[str, str]:
+    """Return Hadoop's switch with the value of CONDITIONAL_WRITES, if that is set. A job's true must replace the cluster's false."""
+    if CONDITIONAL_WRITES not in properties:
+        return {}
+    is_turned_off = properties[CONDITIONAL_WRITES].strip().lower() == "false"
+    return {S3A_CONDITIONAL_CREATE: "false" if is_turned_off else "true"}
 
 
 def exclude_delta_download(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:

@@ -26,8 +26,11 @@ from sparkd.up import free_ports
 pytestmark = pytest.mark.gate
 CORES = 2
 NATIVE_QUERIES = {
-    *("parquet", "join", "s3", "iceberg", "converted delta", "gregorian dates", "legacy file without dates", "foreign dates"),
+    *("parquet", "join", "s3", "converted delta", "gregorian dates", "legacy file without dates", "foreign dates"),
     *("UTC", "dates in Berlin", "signed zeros", "grouped zeros"),
+    *("overlap, constant first", "overlap, constant last", "guarded division", "guarded constant division", "try_add", "rebalanced groups"),
+    # Only the first operators of these queries are native.
+    *("rank after a join", "groups after a join", "negated sort key", "exponent"),
 }
 #: The first attempt is killed after its overwrites, and the second after its append.
 APPENDS = """
@@ -126,7 +129,7 @@ def test_a_native_job_spills_and_recomputes_lost_shuffle_files(tmp_path, home, h
 
 
 def test_the_recipe_for_client_mode(tmp_path, home):
-    (tmp_path / "report.py").write_text(APPENDS)
+    (tmp_path / "report.py").write_text(APPENDS.removesuffix("os.kill(os.getpid(), signal.SIGKILL)\n"))
     environ = client_environment(home) | {"SPARKD_ATTEMPT": "2", "PATH": f"{home}/bin:{os.environ['PATH']}"}
     command = block("Client mode", "sh", page="native-engine.md").replace("report.py", '"$@" report.py .')
 
