@@ -630,17 +630,21 @@ def run_whole_jobs(bench: Bench, scratch: Path) -> None:
 
 
 def run_native_jobs(bench: Bench, scratch: Path) -> None:
-    """Add two rows for each job with the native engine: its time beside stock Spark's, and their ratio."""
+    """Add the rows for each job with the native engine: its time beside stock Spark's, and the ratios."""
     if "native" not in bench.only.split(","):
         return
     for job, title in native_rows.TITLES.items():
         bench.rows[f"native-{job}"] = Row(f"{title}, with --native", note=f"Spark {native_rows.SPARK_VERSION}, same cores and memory")
         bench.rows[f"native-{job}-ratio"] = Row("- relative to stock Spark", "times", median_bound=0.45 if job == "tpch" else None)
+        if job != "tpch":
+            bench.rows[f"native-{job}-gain"] = Row("- relative to the same cluster without the engine", "times")
     try:
         for job, seconds in native_rows.measure(scratch, print_line):
             bench.rows[f"native-{job}"].apache.append(seconds["stock"])
             bench.rows[f"native-{job}"].sparkd.append(seconds["native"])
             bench.rows[f"native-{job}-ratio"].sparkd.append(seconds["native"] / seconds["stock"])
+            if "ordinary" in seconds:
+                bench.rows[f"native-{job}-gain"].sparkd.append(seconds["native"] / seconds["ordinary"])
     except Exception as error:
         print(error, file=sys.stderr)
         bench.rows["native-tpch"].failed = f"{type(error).__name__}: {first_line(error)}"

@@ -85,7 +85,10 @@ def compare_tpch(
 
 
 def measure(scratch: Path, report: Callable[[str], None]) -> Iterator[tuple[str, dict[str, float]]]:
-    """Yield each job with its seconds on the variants "stock" and "native"."""
+    """Yield each job with its seconds on the variants "stock" and "native".
+
+    The jobs other than TPC-H also run on "ordinary", which is the native variant's cluster without the engine.
+    """
     scratch.mkdir()
     source = spark_home(SPARK_VERSION)
     jar, queries = download()
@@ -103,7 +106,7 @@ def measure(scratch: Path, report: Callable[[str], None]) -> Iterator[tuple[str,
             if job == "tpch":
                 runs = compare_tpch(jobs, queries, variants, report)
             else:
-                runs = {name: jobs.run(job, variant) for name, variant in variants.items()}
+                runs = {name: jobs.run(job, variant) for name, variant in (variants | {"ordinary": recommended}).items()}
             report(f"  {job}: {runs}")
             cores = {name: [executor["cores"] for executor in run.executors] for name, run in runs.items()}
             assert cores["stock"] and cores["stock"] == cores["native"], f"{job} had different executors on the two clusters\n{runs}"
