@@ -2,14 +2,18 @@ package sparkd.comet;
 
 import java.util.stream.Stream;
 import org.apache.spark.sql.catalyst.expressions.Cast;
+import org.apache.spark.sql.catalyst.expressions.ConditionalExpression;
 import org.apache.spark.sql.catalyst.expressions.ConvertTimezone;
 import org.apache.spark.sql.catalyst.expressions.Expression;
+import org.apache.spark.sql.catalyst.expressions.GetTimeField;
 import org.apache.spark.sql.catalyst.expressions.MakeTimestamp;
+import org.apache.spark.sql.catalyst.expressions.PlanExpression;
 import org.apache.spark.sql.catalyst.expressions.Remainder;
 import org.apache.spark.sql.catalyst.expressions.TimeZoneAwareExpression;
 import org.apache.spark.sql.catalyst.expressions.ToPrettyString;
 import org.apache.spark.sql.catalyst.expressions.UTCTimestamp;
 import org.apache.spark.sql.catalyst.expressions.UnaryExpression;
+import org.apache.spark.sql.catalyst.expressions.UnixTime;
 import org.apache.spark.sql.types.BinaryType;
 import org.apache.spark.sql.types.DataType;
 import org.apache.spark.sql.types.DecimalType;
@@ -33,7 +37,14 @@ final class Expressions {
         if (expression instanceof Remainder && hasNegativeScale((Remainder) expression)) {
             return "Comet's remainder is wrong for some decimals with a negative scale";
         }
+        if (needsColumn(expression) && expression.exists(part -> part instanceof ConditionalExpression || part instanceof PlanExpression)) {
+            return expression.prettyName() + " fails in Comet if a condition or a subquery gives it one value for a whole batch";
+        }
         return null;
+    }
+
+    private static boolean needsColumn(Expression expression) {
+        return expression instanceof GetTimeField || expression instanceof UnixTime;
     }
 
     private static String checkCast(DataType from, DataType to) {
