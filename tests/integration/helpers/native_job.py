@@ -96,7 +96,7 @@ run(
     f"SELECT unix_date(day) FROM {table('foreign.parquet')}",
     {"spark.sql.parquet.datetimeRebaseModeInRead": "LEGACY"},
 )
-run("time without a matching condition", f"SELECT hour(CASE WHEN n < 0 THEN at WHEN n < -1 THEN at END) FROM {table('gregorian')}")
+run("unmatched CASE", f"SELECT hour(CASE WHEN day IS NULL THEN at WHEN at IS NULL THEN at END) FROM {table('gregorian')}")
 LOCAL_TIMES = "SELECT hour(at), string(date(at)), count(*) FROM {} GROUP BY ALL ORDER BY ALL"
 for zone in ("UTC", "America/Asuncion", "America/Vancouver", "Europe/Berlin"):
     run(zone, LOCAL_TIMES.format(table("instants")), {"spark.sql.session.timeZone": zone})
