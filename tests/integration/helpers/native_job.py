@@ -67,6 +67,7 @@ if not Path(directory, "plain").exists():
     write("products", "VALUES (1, 50, 5), (2, 30, 0), (3, 2147483647, 1) AS t(id, revenue, units)")
     write("orders", "VALUES (7, 'a'), (7, 'b'), (7, 'c'), (8, 'd'), (8, 'e'), (9, 'f') AS t(customer, item)")
     write("visits", "VALUES (7, 1), (7, 2), (7, 3), (8, 5), (8, 6), (10, 1) AS t(visitor, day)")
+    write("readings", "VALUES (1, double('NaN')), (2, 1e17D), (3, 1D), (4, NULL), (5, 2D), (6, NULL), (7, NULL), (8, 3D) AS t(id, x)")
     write("texts", "SELECT '2026-12-01 08:00:00 America/Vancouver' AS at, '1.' || repeat('0', 50) AS number")
     clicks = spark.range(60000, numPartitions=6).selectExpr("if(id % 10 < 9, 0, id % 40) AS page", "sha2(string(id), 256) AS session")
     clicks.write.parquet(f"{directory}/clicks")
@@ -123,6 +124,10 @@ run("overlap, constant first", f"SELECT id FROM {table('users')} WHERE arrays_ov
 run("overlap, constant last", f"SELECT id FROM {table('users')} WHERE arrays_overlap(tags, array('vip', 'trial'))")
 run("guarded division", f"SELECT id FROM {table('products')} WHERE units <> 0 AND revenue / units > 2")
 run("guarded constant division", f"SELECT id FROM {table('products')} WHERE units != 0 AND 100 / units > 3")
+run("guarded aggregate", f"SELECT id, sum(revenue / units) FILTER (WHERE units <> 0) FROM {table('products')} GROUP BY id ORDER BY id")
+run("unmatched element", f"SELECT array_contains(tags, CASE WHEN id < 0 THEN tags[0] END) FROM {table('users')}")
+run("moving sum", f"SELECT id, sum(x) OVER (ORDER BY id ROWS 1 PRECEDING) FROM {table('readings')} ORDER BY id")
+run("lead without nulls", f"SELECT id, lead(x, 2) IGNORE NULLS OVER (ORDER BY id) FROM {table('readings')} ORDER BY id")
 run("try_add", f"SELECT try_add(revenue, units) + units FROM {table('products')}", {"spark.sql.ansi.enabled": "false"})
 SKEWED = {"spark.sql.adaptive.advisoryPartitionSizeInBytes": "64k", "spark.sql.files.maxPartitionBytes": "512k"}
 rebalanced = f"SELECT /*+ REBALANCE(page) */ * FROM {table('clicks')}"
@@ -132,6 +137,16 @@ numbered = f"SELECT *, row_number() OVER (PARTITION BY visitor ORDER BY day) AS 
 joined = f"{table('orders')} JOIN ({numbered}) ON customer = visitor WHERE n < 100"
 run("rank after a join", f"SELECT item, day, dense_rank() OVER (PARTITION BY customer ORDER BY day) FROM {joined} ORDER BY ALL", LARGE)
 run("groups after a join", f"SELECT customer, day, count(*) FROM {joined} GROUP BY ALL ORDER BY ALL", LARGE)
+ONE_PARTITION = LARGE | {"spark.sql.shuffle.partitions": "1"}
+counted = f"SELECT visitor, row_number() OVER (ORDER BY visitor) AS n FROM {table('visits')}"
+run(
+    "row numbers after a join",
+    f"SELECT n FROM {table('orders')} JOIN ({counted}) ON customer = visitor ORDER BY customer, n",
+    ONE_PARTITION,
+)
+gathered = f"(SELECT /*+ REPARTITION(1) */ * FROM {table('visits')})"
+pairs = f"SELECT * FROM {gathered} a JOIN {gathered} b USING (visitor, day)"
+run("sort after a join", f"SELECT day FROM {table('orders')} JOIN ({pairs}) ON customer = visitor ORDER BY customer, day", ONE_PARTITION)
 run("negated sort key", f"SELECT day, n, rank() OVER (PARTITION BY visitor ORDER BY -day) FROM ({numbered}) ORDER BY ALL")
 
 has_comet = spark._jvm.java.lang.ClassLoader.getSystemResource("org/apache/spark/CometPlugin.class") is not None

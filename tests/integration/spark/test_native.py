@@ -30,7 +30,8 @@ NATIVE_QUERIES = {
     *("UTC", "dates in Berlin", "signed zeros", "grouped zeros"),
     *("overlap, constant first", "overlap, constant last", "guarded division", "guarded constant division", "try_add", "rebalanced groups"),
     # Only the first operators of these queries are native.
-    *("rank after a join", "groups after a join", "negated sort key", "exponent"),
+    *("rank after a join", "groups after a join", "row numbers after a join", "sort after a join"),
+    *("negated sort key", "exponent", "moving sum", "lead without nulls"),
 }
 #: The first attempt is killed after its overwrites, and the second after its append.
 APPENDS = """

@@ -1,11 +1,13 @@
 package sparkd.comet;
 
 import java.util.stream.Stream;
+import org.apache.spark.sql.catalyst.expressions.ArrayContains;
 import org.apache.spark.sql.catalyst.expressions.Cast;
 import org.apache.spark.sql.catalyst.expressions.ConditionalExpression;
 import org.apache.spark.sql.catalyst.expressions.ConvertTimezone;
 import org.apache.spark.sql.catalyst.expressions.Expression;
 import org.apache.spark.sql.catalyst.expressions.GetTimeField;
+import org.apache.spark.sql.catalyst.expressions.LeafExpression;
 import org.apache.spark.sql.catalyst.expressions.MakeTimestamp;
 import org.apache.spark.sql.catalyst.expressions.PlanExpression;
 import org.apache.spark.sql.catalyst.expressions.Remainder;
@@ -14,6 +16,7 @@ import org.apache.spark.sql.catalyst.expressions.ToPrettyString;
 import org.apache.spark.sql.catalyst.expressions.UTCTimestamp;
 import org.apache.spark.sql.catalyst.expressions.UnaryExpression;
 import org.apache.spark.sql.catalyst.expressions.UnixTime;
+import org.apache.spark.sql.catalyst.expressions.aggregate.AggregateExpression;
 import org.apache.spark.sql.types.BinaryType;
 import org.apache.spark.sql.types.DataType;
 import org.apache.spark.sql.types.DecimalType;
@@ -21,6 +24,7 @@ import org.apache.spark.sql.types.DoubleType;
 import org.apache.spark.sql.types.FloatType;
 import org.apache.spark.sql.types.StringType;
 import org.apache.spark.sql.types.TimestampType;
+import sparkd.common.Scala;
 
 /** Finds the expressions whose results differ in Comet, although Comet would run them. */
 final class Expressions {
@@ -40,11 +44,19 @@ final class Expressions {
         if (needsColumn(expression) && expression.exists(part -> part instanceof ConditionalExpression || part instanceof PlanExpression)) {
             return expression.prettyName() + " fails in Comet if a condition or a subquery gives it one value for a whole batch";
         }
+        if (expression instanceof AggregateExpression && filtersComputedArgument((AggregateExpression) expression)) {
+            return "Comet computes an aggregate's argument for the rows that its FILTER drops, and can fail on them";
+        }
         return null;
     }
 
     private static boolean needsColumn(Expression expression) {
-        return expression instanceof GetTimeField || expression instanceof UnixTime;
+        return expression instanceof GetTimeField || expression instanceof UnixTime || expression instanceof ArrayContains;
+    }
+
+    private static boolean filtersComputedArgument(AggregateExpression aggregate) {
+        return aggregate.filter().isDefined()
+                && !Scala.callForList(aggregate.aggregateFunction(), "children").stream().allMatch(LeafExpression.class::isInstance);
     }
 
     private static String checkCast(DataType from, DataType to) {

@@ -29,7 +29,10 @@ import sparkd.common.Scala;
  */
 public class Fallbacks implements SparkSessionExtensionsProvider {
     private static final List<String> NATIVE_SCHEMES = Arrays.asList("file", "s3a");
-    /** Comet converts no operator with this tag. Despite its name, the tag applies to every kind of operator. */
+    /**
+     * Comet converts no operator with this tag, unless a program turns off spark.comet.exec.makeDate.operatorFallback.enabled. Despite its
+     * name, the tag applies to every kind of operator.
+     */
     private static final TreeNodeTag<String> SPARK_EVALUATION = new TreeNodeTag<>("comet.makeDateSparkEvaluation");
 
     @Override

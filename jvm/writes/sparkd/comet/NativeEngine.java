@@ -31,6 +31,8 @@ public class NativeEngine implements SparkPlugin {
         {"spark.comet.convert.oneRowRelation.enabled", "false"},
         // This reader drops rows for some filters, and after some changes of a table's schema.
         {"spark.comet.scan.icebergNative.enabled", "false"},
+        // This operator has wrong results for moving sums and for IGNORE NULLS. The shuffle and the sort below a window remain native.
+        {"spark.comet.exec.window.enabled", "false"},
         // Comet's own writers would bypass the committers and the checks of the executors' file system.
         {"spark.comet.write.parquet.enabled", "false"},
         {"spark.comet.write.iceberg.enabled", "false"},

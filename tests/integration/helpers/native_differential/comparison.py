@@ -75,7 +75,7 @@ class Report:
                 self.merge_joins.add(query.sql)
             if are_equal(query, expected, actual):
                 continue
-            if is_nondeterministic(server, query, expected):
+            if is_nondeterministic(server, query, expected, actual):
                 return Outcome.NONDETERMINISTIC
             self.differences.append(describe_difference(query, settings, expected, actual))
             return Outcome.DIFFERENT
@@ -93,13 +93,17 @@ def classify_equal_result(native):
     return Outcome.EQUAL if native.rows else Outcome.EQUAL_AND_EMPTY
 
 
-def is_nondeterministic(server, query, expected):
-    """Return whether Spark's own result changes with the order of the input rows, the number of partitions or the kind of join."""
+def is_nondeterministic(server, query, expected, native):
+    """Return whether Spark's own result changes with the order of the input rows, the number of partitions or the kind of join.
+
+    Other rows in Spark do not explain a native failure.
+    """
     for attempt in range(1, ROW_ORDERS + 1):
         settings = query.settings | ORDINARY | {"spark.test.rowOrder": str(attempt), "spark.sql.shuffle.partitions": str(1 + attempt % 3)}
         if attempt % 2:
             settings |= NO_BROADCASTS
-        if not are_equal(query, expected, server.query(query.sql, settings)):
+        varied = server.query(query.sql, settings)
+        if not are_equal(query, expected, varied) and bool(varied.error) == bool(native.error):
             return True
     return False
 

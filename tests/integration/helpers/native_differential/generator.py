@@ -25,7 +25,7 @@ COLUMNS = {
     "k": ("int", pyarrow.int32(), range(6)),
     "i": ("int", pyarrow.int32(), (-7, -1, 0, 1, 2, 3, 100)),
     "n": ("long", pyarrow.int64(), (-(2**31), -5, 0, 1, 2, 12, 2**31 - 1, 10**12)),
-    "f": ("double", pyarrow.float64(), (-2.5, -0.0, 0.0, 0.125, 0.5, 1.0, 3.75, 1024.0)),
+    "f": ("double", pyarrow.float64(), (-2.5, -0.0, 0.0, 0.125, 0.5, 1.0, 3.75, 1024.0, 1e17)),
     "m": ("decimal", pyarrow.decimal128(10, 2), [Decimal(text) for text in ("-12.35", "0", "0.05", "1", "2.5", "99999.99")]),
     "s": ("string", pyarrow.string(), ("", " a ", "a", "Ab", "a,b,c", "12", "-3.5", "2024-02-29", "straße", "日本語", "a%_")),
     "d": ("date", pyarrow.date32(), DATES),
@@ -96,12 +96,16 @@ TEMPLATES_OF_ALL_TYPES = """
 AGGREGATES = """
     count(*); count({T}); count(DISTINCT {T}); min({T}); max({T}); sum({int}); try_sum({long}); sum(DISTINCT {int}); try_sum({decimal})
     try_avg({decimal}); avg({int}); sum(f); avg(f); stddev(i); var_pop(m); count_if({boolean}); bool_and({boolean}); bit_xor({long})
-    sum({int}) FILTER (WHERE {boolean}); sort_array(collect_list({int})); sort_array(collect_set({string})); median({int})"""
+    sum({int}) FILTER (WHERE {boolean}); sort_array(collect_list({int})); sort_array(collect_set({string})); median({int})
+    max(100 / i) FILTER (WHERE i <> 0); count({T}) FILTER (WHERE b); sum(m) FILTER (WHERE {boolean})"""
 #: Rows with equal sort keys get equal values from these functions.
 RANKS = ("rank()", "dense_rank()", "count(i)", "sum(i)", "max(n)")
 #: These functions need a total order.
-ROW_FUNCTIONS = "row_number(); ntile(3); lag({T}); lead({T}, 2); lag({int}) IGNORE NULLS; percent_rank(); cume_dist()"
-FRAME_FUNCTIONS = "sum({int}); avg({int}); sum(m); avg(m); min({T}); max({T}); count({T}); first({T}); last({T}, true); nth_value({T}, 2)"
+ROW_FUNCTIONS = """
+    row_number(); ntile(3); lag({T}); lead({T}, 2); lag({int}) IGNORE NULLS; lead({int}, 2) IGNORE NULLS; percent_rank(); cume_dist()"""
+FRAME_FUNCTIONS = """
+    sum({int}); avg({int}); sum(m); avg(m); sum(f); avg({double}); min({T}); max({T}); count({T}); first({T}); last({T}, true)
+    nth_value({T}, 2)"""
 FRAMES = ("UNBOUNDED PRECEDING AND CURRENT ROW", "2 PRECEDING AND 1 FOLLOWING", "1 FOLLOWING AND UNBOUNDED FOLLOWING")
 DIRECTIONS = ("", "", "", "DESC", "NULLS LAST", "DESC NULLS FIRST")
 #: -0.0 and 0.0 are equal keys, so either can come first or represent a group.
