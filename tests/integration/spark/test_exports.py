@@ -8,9 +8,9 @@ from unshared_cluster import UNSHARE
 
 import sparkd.processes.launching
 
-JAR = Path(sparkd.processes.launching.__file__).with_name("sparkd-executor.jar")
+JAR = Path(sparkd.processes.launching.__file__).with_name("sparkd-writes.jar")
 #: The driver's address only has to differ from this host's addresses. Nothing connects to it.
-PROBE = """package sparkd;
+PROBE = """import sparkd.common.Storage;
 public class Probe {
     public static void main(String[] paths) throws Exception {
         for (String path : paths) {
@@ -29,7 +29,7 @@ mount --bind disk/etc /etc
 mount -t tmpfs none /var/lib
 mkdir -p /var/lib/nfs /var/lib/samba/usershares
 cp configuration "$1"
-exec java -cp "$2:." sparkd.Probe disk/data/ada/table disk/database/table
+exec java -cp "$2:." Probe disk/data/ada/table disk/database/table
 """
 
 
