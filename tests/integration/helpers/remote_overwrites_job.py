@@ -36,6 +36,14 @@ def expect_ids(expected, path=table):
     assert actual == list(expected), actual
 
 
+def expect_entries(expected):
+    """Wait until the table's directory has these entries. SeaweedFS lists a deleted prefix until its cleanup task has run."""
+    deadline = time.monotonic() + 180
+    while (actual := sorted(status.getPath().getName() for status in files.listStatus(HadoopPath(table)))) != expected:
+        assert time.monotonic() < deadline, actual
+        time.sleep(1)
+
+
 def expect_error(text, action):
     try:
         action()
@@ -71,7 +79,7 @@ expect_error("is not true", lambda: write(failing(rows(20, 30))))
 expect_ids(range(20))
 write(rows(10, 30))
 expect_ids(range(10, 30))
-assert sorted(status.getPath().getName() for status in files.listStatus(HadoopPath(table))) == ["_SUCCESS", "day=1", "day=2"]
+expect_entries(["_SUCCESS", "day=1", "day=2"])
 write(spark.read.parquet(table).where("id < 15"))
 expect_ids(range(10, 15))
 
