@@ -10,7 +10,7 @@ from ..client.rest import Client
 from . import schedule_text as text
 from .common import UsageError, add_connection_options, create_client, create_command_parser, print_json, replace_control_characters
 
-ABOUT = "Show, pause, resume, delete, run or backfill a schedule. `sparkd submit --schedule` creates and updates schedules."
+ABOUT = "Show, pause, resume, delete, run or repair a schedule. `sparkd submit --schedule` creates and updates schedules."
 EPILOG = """examples:
   sparkd list schedules
   sparkd schedule show nightly
@@ -19,19 +19,25 @@ EPILOG = """examples:
   sparkd schedule run nightly --for 2027-01-01..2027-01-31 --wait
   sparkd schedule run nightly --failed -- --stages report
   sparkd schedule cancel nightly
+  sparkd schedule dismiss nightly --for 2027-01-31
+  sparkd schedule test-notification nightly
 
 `run` uses the schedule's current files, also while the schedule is paused, and appends the arguments after -- to the job's own.
 The leader queues the runs that cannot start now, and starts them in order. `cancel` removes these runs from the queue.
-A pause, a cancellation or a deletion does not stop an active run; use `sparkd kill` for that. `resume` starts no omitted occurrence."""
-#: The action to which each option applies.
+A pause, a cancellation or a deletion does not stop an active run; use `sparkd kill` for that. `resume` starts no omitted occurrence.
+A failed or missed time needs attention until a run succeeds, or until `dismiss` accepts the gap.
+`test-notification` lets the leader post a test message to the URL of the schedule's --notify."""
+ACTIONS = ("show", "pause", "resume", "delete", "run", "cancel", "dismiss", "test-notification")
+#: The actions to which each option applies.
 _OPTION_ACTIONS = {
-    "for": "run",
-    "failed": "run",
-    "repeat-writes": "run",
-    "follow": "run",
-    "wait": "run",
-    "request": "cancel",
-    "rewind": "resume",
+    "for": ("run", "dismiss"),
+    "failed": ("run",),
+    "repeat-writes": ("run",),
+    "follow": ("run",),
+    "wait": ("run",),
+    "request-id": ("run",),
+    "request": ("cancel",),
+    "rewind": ("resume",),
 }
 
 
@@ -49,6 +55,8 @@ def run(argv: list[str]) -> int:
         "resume": (partial(client.resume_schedule, rewind=args.rewind), text.describe_resumption),
         "delete": (client.delete_schedule, text.describe_deletion),
         "cancel": (partial(client.cancel_schedule_runs, request=args.request or ""), text.describe_cancellation),
+        "dismiss": (partial(client.dismiss_schedule_failures, time=getattr(args, "for") or ""), text.describe_dismissal),
+        "test-notification": (client.send_test_notification, text.describe_test_notification),
     }
     request, describe = actions[args.action]
     row = request(args.name)
@@ -61,11 +69,11 @@ def run(argv: list[str]) -> int:
 
 def _parse_arguments(argv: list[str]) -> argparse.Namespace:
     options = create_command_parser("schedule", ABOUT, EPILOG)
-    options.add_argument("action", choices=("show", "pause", "resume", "delete", "run", "cancel"), help="what to do with the schedule")
+    options.add_argument("action", choices=ACTIONS, help="what to do with the schedule")
     options.add_argument("name", metavar="NAME", help="name of the schedule")
     about = (
-        "run: the scheduled date or time, such as 2027-01-31 or 2027-01-31T02:00, or FIRST..LAST for each occurrence in that range "
-        "(default: the newest occurrence)"
+        "run, dismiss: the scheduled date or time, such as 2027-01-31 or 2027-01-31T02:00, or FIRST..LAST for each occurrence in that "
+        "range (default: the newest occurrence for run, and all failures for dismiss)"
     )
     options.add_argument("--for", metavar="TIME", help=about)
     about = "run: select only the times whose newest run failed or was missed; without --for, all of them"
@@ -78,8 +86,10 @@ def _parse_arguments(argv: list[str]) -> argparse.Namespace:
     waiting = options.add_mutually_exclusive_group()
     about = "run: print a single run's output and exit with its exit code; SIGINT or SIGTERM cancels or kills the run"
     waiting.add_argument("--follow", action="store_true", help=about)
-    about = "run: print the result of each run, and exit with 1 unless all succeed; the runs continue if the command is stopped"
+    about = "run: print the result of each selected time, and exit with 1 unless all succeed; the runs continue if the command is stopped"
     waiting.add_argument("--wait", action="store_true", help=about)
+    about = "run: idempotency key; repeating it queues no further run (default: random)"
+    options.add_argument("--request-id", metavar="ID", help=about)
     options.add_argument("--request", metavar="ID", help="cancel: only the runs of this request, which `show` lists (default: all)")
     about = "resume: after a leader's clock was ahead, let the occurrences that this leader has handled run again"
     options.add_argument("--rewind", action="store_true", help=about)
@@ -98,10 +108,11 @@ def _validate_arguments(args: argparse.Namespace) -> None:
 
     if why := validate_schedule_name(args.name):
         raise UsageError(why)
-    for option, action in _OPTION_ACTIONS.items():
+    for option, actions in _OPTION_ACTIONS.items():
         value = getattr(args, option.replace("-", "_"))
-        if value not in (None, False) and args.action != action:
-            raise UsageError(f"--{option} applies only to `sparkd schedule {action}`")
+        if value not in (None, False) and args.action not in actions:
+            commands = " and ".join(f"`sparkd schedule {action}`" for action in actions)
+            raise UsageError(f"--{option} applies only to {commands}")
         if value == "":  # An empty shell variable must not select the default.
             raise UsageError(f"--{option} is empty; pass a value, or omit the option")
     if args.arguments and args.action != "run":

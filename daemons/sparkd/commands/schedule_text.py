@@ -14,6 +14,9 @@ from .common import format_local_time, format_table
 
 Row = Mapping[str, Any]
 
+#: `sparkd schedule show` prints this many of the ledger's newest ranges.
+SHOWN_RANGES = 10
+
 
 def prefix_with_weekday(time: str) -> str:
     """Return a time in RFC 3339 format after its weekday."""
@@ -69,10 +72,11 @@ def _format_schedule_notes(row: Row) -> list[str]:
 
 
 def _describe_backfill(name: str, backfill: Row) -> str:
-    times = backfill["next_time"] if backfill["queued"] == 1 else f"{backfill['next_time']} to {backfill['last_time']}"
+    first, last = backfill["next_time"], backfill["last_time"]
+    times = f" for {first}" if backfill["queued"] == 1 else f", the next for {first} and the last for {last}"
     progress = f"{backfill['started']} of {backfill['started'] + backfill['queued']} started"
     origin = f"request {backfill['request']} by {parse_submitter_name(backfill['submitted_by']) or 'an unnamed client'}"
-    return f"the schedule {name} has {format_run_count(backfill['queued'], 'queued ')} for {times} ({progress}, {origin})"
+    return f"the schedule {name} has {format_run_count(backfill['queued'], 'queued ')}{times} ({progress}, {origin})"
 
 
 def format_run_count(count: int, adjective: str = "") -> str:
@@ -105,9 +109,19 @@ def format_schedule_details(row: Row) -> list[str]:
         lines += ["", "Submission:", *(f"  {name}: {text}" for name, text in settings.items())]
     if notes := _format_schedule_notes(row):
         lines += ["", *notes]
+    if row.get("ledger"):  # A leader of 0.8.0 has no ledger.
+        lines += ["", *_format_ledger(row["ledger"])]
     head = ("SCHEDULED TIME", "RESULT", "DRIVER", "ENDED (LOCAL TIME)", "DURATION", "PEAK MEMORY", "VERSION", "NOTE")
     runs = format_table(head, [_format_run_cells(run) for run in row["runs"]]) if row["runs"] else "no runs"
     return [*lines, "", *runs.splitlines()]
+
+
+def _format_ledger(ranges: Sequence[Row]) -> list[str]:
+    cells = [(times["first_time"], times["last_time"], times["state"]) for times in reversed(ranges[-SHOWN_RANGES:])]
+    lines = format_table(("FIRST OCCURRENCE", "LAST OCCURRENCE", "OUTCOME"), cells).splitlines()
+    if len(ranges) > SHOWN_RANGES:
+        lines.append(f"--json lists all {len(ranges)} ranges.")
+    return lines
 
 
 def _format_run_cells(run: Row) -> tuple[str, ...]:
@@ -159,8 +173,26 @@ def describe_pause(row: Row) -> list[str]:
 
 
 def describe_cancellation(row: Row) -> list[str]:
-    """Return the result of `sparkd schedule cancel`."""
-    return [f"Cancelled {format_run_count(row['cancelled'], 'queued ')} of {row['name']}.", *_describe_active_runs(row)]
+    """Return the queue that remains. The number of cancelled runs would be 0 if the client had to repeat its request."""
+    remaining = [_describe_backfill(row["name"], backfill) for backfill in row["backfills"]]
+    first_line = (
+        "That request has no queued runs now. Other requests remain:"
+        if remaining
+        else f"The schedule {row['name']} has no queued runs now."
+    )
+    return [first_line, *remaining, *_describe_active_runs(row)]
+
+
+def describe_dismissal(row: Row) -> list[str]:
+    """Return the failures that remain after `sparkd schedule dismiss`."""
+    if not row["failures"]:
+        return [f"The schedule {row['name']} has no failures that need attention now."]
+    return ["These failures still need attention:", *_format_schedule_notes(row)]
+
+
+def describe_test_notification(row: Row) -> list[str]:
+    """Return the result of a delivered test message."""
+    return [f"The server of {row['notify']} has accepted the test message. Check that the message has arrived in the channel."]
 
 
 def describe_resumption(row: Row) -> list[str]:
@@ -171,10 +203,31 @@ def describe_resumption(row: Row) -> list[str]:
 
 def describe_omitted_or_due_run(row: Row) -> list[str]:
     """Return what a deployment or a resumption does with the occurrences that have not started."""
-    if row["omitted_time"]:
+    lines = []
+    if row.get("omitted"):
+        lines += _describe_omitted_ranges(row)
+    elif row["omitted_time"]:  # A leader of 0.8.0 reports only the newest occurrence.
         command = f"sparkd schedule run {row['name']} --for {row['omitted_time']}"
-        return [f"Omitted occurrences do not start. To start the newest of them, run: {command}"]
-    return [f"The run for {row['due_time']} is due, and starts as soon as possible."] if row["due_time"] else []
+        lines.append(f"Omitted occurrences do not start. To start the newest of them, run: {command}")
+    if row["due_time"]:
+        lines.append(f"The run for {row['due_time']} is due, and starts as soon as possible.")
+    return lines
+
+
+def _describe_omitted_ranges(row: Row) -> list[str]:
+    count = row["omitted_count"]
+    if count == 1:
+        lines = ["1 occurrence has not started. To start it, run:"]
+    elif count is None:
+        lines = ["More occurrences have not started than one request may queue. To start them, run this command for parts of its range:"]
+    else:
+        lines = [f"{count} occurrences have not started. To start them, run:"]
+    for times in row["omitted"]:
+        period = times["last_time"] if times["first_time"] == times["last_time"] else f"{times['first_time']}..{times['last_time']}"
+        lines.append(f"  sparkd schedule run {row['name']} --for {period}")
+    if any(times["state"] == "UNKNOWN" for times in row["omitted"]):
+        lines.append("Some of these occurrences may have run between the backup and the restore, so check their output first.")
+    return lines
 
 
 def describe_changes(row: Row) -> list[str]:

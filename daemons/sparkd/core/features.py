@@ -24,6 +24,8 @@ BACKFILLS = "backfills"
 NATIVE = "native"
 #: A master enforces the rule in writes.py. A worker announces this feature if it reports the writes of its drivers.
 WRITE_RECORDS = "write-records"
+#: A master keeps the ledgers of schedules, and fills a placeholder that has an offset in hours.
+LEDGERS = "ledgers"
 
 # No driver selects a worker by the following features, so they have no row.
 #: The worker can send the files in a driver's working directory. A leader of 0.7.0 requires this announcement.
@@ -80,6 +82,7 @@ FEATURES = (
     Feature(BACKFILLS, "backfills, notifications and date formats", on_masters=True, needs_worker=None),
     Feature(NATIVE, "--native", on_masters=True, needs_worker=_uses_native_engine),
     Feature(WRITE_RECORDS, "the records of writes", on_masters=True, needs_worker=None),
+    Feature(LEDGERS, "dismissed failures and offsets in hours", on_masters=True, needs_worker=None),
 )
 MASTER_FEATURES = tuple(feature.name for feature in FEATURES if feature.on_masters)
 WORKER_FEATURES = tuple(feature.name for feature in FEATURES if feature.needs_worker)

@@ -6,8 +6,8 @@ Stored by 0.7.0 or earlier: a schedule is a record of the kind "meta", in the st
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
 
 from .values import SCHEDULE_VARIABLE, DriverDescription, Json, Upload
 
@@ -56,6 +56,15 @@ class Result:
     wrote: str = ""
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class Span:
+    """Consecutive times of a schedule that have the same outcome. schedules/ledger.py has the states."""
+
+    first_s: int
+    last_s: int
+    state: str
+
+
 @dataclass(frozen=True, slots=True)
 class Backfill:
     """The runs that one `sparkd schedule run` has queued.
@@ -90,13 +99,12 @@ class WriteHistory:
     """What a schedule knows about the unrepeatable writes of its runs, apart from its results (see schedules/written_dates.py).
 
     has_written: True after any run has written. Until then, it is False after a run has succeeded without a write, and otherwise None.
-    target: the target of the newest run that has written. first_occurrence_s: the time of the first occurrence that started.
+    target: the target of the newest run that has written.
     dropped_s: ranges that include the time of each dropped result that may have written.
     """
 
     has_written: bool | None = None
     target: str = ""
-    first_occurrence_s: int | None = None
     dropped_s: tuple[tuple[int, int], ...] = ()
     skipped: tuple[SkippedRuns, ...] = ()
 
@@ -111,8 +119,13 @@ class Schedule:
     restored_ms: the value of Counters.restored_ms at the last deployment or resumption. A later restore therefore blocks the schedule.
     owner_key: a fingerprint of the owner's secret at that time. removed_owner: the owner whose removal has erased the submission.
     python: the minor version and architecture for which the uploaded packages were built, such as "3.11 x86_64".
-    backfills: the queued runs, oldest request first. forgotten_s: the newest failure that the history has dropped before its repair.
+    moved_cursor_s: the cursor that a later time of day has set, which is in the future although the clocks are right.
+    results: the history, which has the details of the recent runs. ledger: the outcome of each time, least recently changed first.
+    forgotten_s: the newest failure that was dropped before its repair.
+    backfills: the queued runs, oldest request first. requests: the ids of the newest requests, each with a hash of its options.
+    removed_runs: the number of queued runs that were ever cancelled or skipped.
     notify: the name of the URL that receives failed and missed runs. outbox: the results that this URL has not received yet.
+    unlisted_failures: the number of such results that the outbox has dropped.
     """
 
     name: str
@@ -138,11 +151,21 @@ class Schedule:
     notify: str = ""
     outbox: tuple[Result, ...] = ()
     writes: WriteHistory = WriteHistory()
+    ledger: tuple[Span, ...] = ()
+    moved_cursor_s: int | None = None
+    requests: tuple[tuple[str, str], ...] = ()
+    removed_runs: int | None = None
+    unlisted_failures: int | None = None
 
     @property
     def record_id(self) -> str:
         """The record id."""
         return PREFIX + self.name
+
+    @property
+    def first_deployment_s(self) -> int:
+        """The time of the first deployment. `series` starts at that time in ms."""
+        return self.series // 1000
 
     @property
     def upload_sizes_by_hash(self) -> dict[str, int]:
@@ -153,6 +176,17 @@ class Schedule:
     def request_id_prefix(self) -> str:
         """The part that the request ids of all occurrences share."""
         return f"{REQUEST_PREFIX}{self.name}:{self.series}"
+
+    @property
+    def queued_run_count(self) -> int:
+        """The number of queued runs."""
+        return sum(len(backfill.times_s) for backfill in self.backfills)
+
+    def with_shorter_queue(self, backfills: Iterable[Backfill]) -> Schedule:
+        """Return a schedule that has lost some queued runs before their start. A waiting client notices that by `removed_runs`."""
+        changed = replace(self, backfills=tuple(backfills))
+        removed_runs = (self.removed_runs or 0) + self.queued_run_count - changed.queued_run_count
+        return replace(changed, removed_runs=removed_runs or None)
 
     def occurrence_request_id(self, scheduled_s: int) -> str:
         """Return the request id of an occurrence. Every leader computes the same id, so the occurrence gets one driver."""

@@ -123,6 +123,8 @@ def add_master_api_routes(app: web.Application, daemon: MasterInterface) -> None
         ("POST", "schedules/{name}/resume", api.schedules.resume),
         ("POST", "schedules/{name}/runs", api.schedules.request_runs),
         ("POST", "schedules/{name}/cancel", api.schedules.cancel_queued_runs),
+        ("POST", "schedules/{name}/dismiss", api.schedules.dismiss_failures),
+        ("POST", "schedules/{name}/test-notification", api.schedules.send_test_notification),
         ("POST", "revocations", api.revoke_credential),
         ("GET", "revocations", build_after_commit_handler(daemon, api.list_revocations)),
         ("GET", "uploads", api.get_upload_limits),

@@ -94,6 +94,18 @@ class ScheduleActions:
                 self._require_owner(request, schedule)
             return await self._daemon.schedules.request_manual_runs(schedule.name, runs)
 
+    async def cancel_queued_runs(self, request: web.Request, runs_request: str) -> tuple[Status, int]:
+        """Cancel the queued runs of one request, or all queued runs. Return the status and the number of those runs."""
+        with _audit_action("schedule_cancel", request, stores=True):
+            name = self.find_permitted_schedule(request, ownership.may_kill_or_pause_work).name
+            return await self._daemon.schedules.cancel_queued_runs(name, runs_request)
+
+    async def dismiss_failures(self, request: web.Request, time: str) -> Status:
+        """Dismiss the failures within a period, or all failures."""
+        with _audit_action("schedule_dismiss", request, stores=True):
+            name = self.find_permitted_schedule(request, ownership.may_kill_or_pause_work).name
+            return await self._daemon.schedules.dismiss_failures(name, time)
+
     def _require_owner(self, request: web.Request, schedule: Schedule) -> None:
         """Reject arguments from anyone but the owner, because they can make a program run other code under the owner's account."""
         owner = ownership.run_as_user_name(schedule.owner)
@@ -130,7 +142,8 @@ class ScheduleRoutes:
         """Respond with one schedule."""
         name = self._permitted_schedule_name(request, ownership.may_read_work)
         settings = visible_settings(self._cluster().schedules[name], request)
-        return json_response({**dataclasses.asdict(self._daemon.schedules.status(name)), "settings": settings})
+        ledger = [dataclasses.asdict(times) for times in self._daemon.schedules.describe_ledger(name)]
+        return json_response({**dataclasses.asdict(self._daemon.schedules.status(name)), "settings": settings, "ledger": ledger})
 
     async def deploy_schedule(self, request: web.Request) -> web.Response:
         """Create or update a schedule."""
@@ -211,11 +224,21 @@ class ScheduleRoutes:
     async def cancel_queued_runs(self, request: web.Request) -> web.Response:
         """Cancel queued runs."""
         body = await self._read_body(request, {"request"}, True)
-        with _audit_action("schedule_cancel", request, stores=True):
-            status, count = await self._daemon.schedules.cancel_queued_runs(
-                self._permitted_schedule_name(request, ownership.may_kill_or_pause_work), _parse_string_field(body, "request", "")
-            )
+        status, count = await self._actions.cancel_queued_runs(request, _parse_string_field(body, "request", ""))
         return json_response({**dataclasses.asdict(status), "cancelled": count})
+
+    async def dismiss_failures(self, request: web.Request) -> web.Response:
+        """Dismiss failures."""
+        body = await self._read_body(request, {"for"}, True)
+        return json_response(dataclasses.asdict(await self._actions.dismiss_failures(request, _parse_string_field(body, "for", ""))))
+
+    async def send_test_notification(self, request: web.Request) -> web.Response:
+        """Post a test message to the schedule's URL."""
+        await self._read_body(request, set(), True)
+        with _audit_action("schedule_test_notification", request, stores=True):
+            name = self._permitted_schedule_name(request, ownership.may_kill_or_pause_work)
+            notify = await self._daemon.schedules.send_test_notification(name)
+        return json_response({"name": name, "notify": notify})
 
 
 def _parse_run_request(body: Mapping[str, Json]) -> backfills.Request:
@@ -236,7 +259,13 @@ def _parse_run_request(body: Mapping[str, Json]) -> backfills.Request:
 
 
 def _schedule_change_to_json(change: Change) -> dict[str, Json]:
-    return {**dataclasses.asdict(change.status), "omitted_time": change.omitted_time, "warning": change.warning}
+    return {
+        **dataclasses.asdict(change.status),
+        "omitted": [dataclasses.asdict(times) for times in change.omitted],
+        "omitted_count": change.omitted_count,
+        "omitted_time": change.omitted[-1].last_time if change.omitted else None,
+        "warning": change.warning,
+    }
 
 
 def _parse_string_field(body: Mapping[str, Json], field: str, default: str) -> str:

@@ -10,7 +10,6 @@ import asyncio
 import contextlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
 from typing import Protocol
 
 from .. import audit
@@ -19,21 +18,23 @@ from ..coordination.api import MasterAddress
 from ..core import events as ev
 from ..core.cluster import Cluster
 from ..core.effects import Answer
+from ..core.features import LEDGERS
 from ..core.ownership import SHARED_USER, run_as_user_name
-from ..core.schedule_records import TIME_VARIABLE, Backfill, Result, Schedule
+from ..core.schedule_records import Backfill, Schedule
 from ..core.states import MasterStatus
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json
 from ..errors import NotAlive, NotDurable, ScheduleError
 from ..http.descriptions import BadDescription, parse_description
-from ..schedules import backfills, history, limits, notifications, placeholders, rules, status
+from ..schedules import backfills, cron, history, ledger, limits, notifications, outbox, placeholders, rules, status
 from ..schedules.backfills import Accepted, Request
+from ..schedules.problems import FileCopies, Wait
 from ..schedules.rules import Context, PlannedRun
-from ..schedules.status import Change, FileCopies, Status, Wait
+from ..schedules.status import Change, Range, Status
 from ..settings import MasterSettings
 from ..uploads.claims import owner_quota_bytes
 from ..util.clock import seconds_since_boot, unix_time_ms
 from .notifications import Notifications
-from .options import UnsupportedOption, reject_if_any_master_too_old, require_backfill_support
+from .options import UnsupportedOption, reject_if_any_master_too_old, require_backfill_support, require_master_feature
 from .owners import Owners
 
 #: Seconds between two checks for due occurrences.
@@ -91,7 +92,8 @@ class Schedules:
             cluster,
             unix_time_ms(),
             master.owners.current_users().users if master.owners else None,
-            master.notifications.last_errors_by_destination(),
+            master.notifications.destination_names(),
+            master.notifications.last_errors_by_schedule(),
             self._load_job_defaults(),
         )
 
@@ -107,15 +109,18 @@ class Schedules:
         return rules.record_run_starts_and_results(context.cluster.schedules[name], context)
 
     def _store_schedule(self, schedule: Schedule, context: Context) -> None:
-        stored = context.cluster.schedules.get(schedule.name)
-        schedule = notifications.add_failures_to_outbox(stored, schedule)
-        if schedule != stored:
+        if schedule != context.cluster.schedules.get(schedule.name):
             self._master.post_event(ev.ChangeSchedule(schedule.name, schedule))
 
-    def acknowledge_notification(self, name: str, delivered: Result) -> None:
-        """Remove a delivered notification from a schedule's outbox."""
+    def acknowledge_notification(self, delivered: Schedule) -> None:
+        """Remove the failures that a message has reported from a schedule's outbox. `delivered` is the record that the message used."""
         context = self._build_schedule_context()
-        self._store_schedule(notifications.remove_from_outbox(self._schedule_with_latest_run_states(name, context), delivered), context)
+        self._store_schedule(outbox.remove_delivered(self._schedule_with_latest_run_states(delivered.name, context), delivered), context)
+
+    def describe_ledger(self, name: str) -> tuple[Range, ...]:
+        """Return the state of each time of one schedule."""
+        context = self._build_schedule_context()
+        return status.describe_ledger(self._schedule_with_latest_run_states(name, context), context)
 
     def status(self, name: str) -> Status:
         """Return the status of one schedule."""
@@ -224,6 +229,13 @@ class Schedules:
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
 
+    def _require_ledger_support(self, usage: str) -> None:
+        """Reject a request that a master of 0.8.0 would ignore after a failover. `usage` names the option."""
+        try:
+            require_master_feature(LEDGERS, usage, self._master.masters(), self._build_schedule_context().cluster.workers.values())
+        except UnsupportedOption as error:
+            raise ScheduleError(409, str(error)) from None
+
     def validate(self, requested: Schedule) -> str:
         """Reject a schedule that the leader cannot store or run now. Return a warning about the job, or ""."""
         context = self._build_schedule_context()
@@ -234,6 +246,8 @@ class Schedules:
             raise ScheduleError(409, str(error)) from None
         if placeholders.FORMATS_FIELD in requested.submission:
             self._require_backfill_support(placeholders.FORMATS_USAGE)
+        if placeholders.has_offset_in_hours(placeholders.submission_arguments(requested.submission)):
+            self._require_ledger_support(placeholders.HOURS_USAGE)
         if requested.notify:
             self._require_backfill_support("--notify")
             if why := notifications.destination_name_error(requested.notify, context.destinations):
@@ -264,7 +278,7 @@ class Schedules:
             counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.upload_sizes_by_hash}
             self.file_copies = replace(self.file_copies, counts=counts)
             result = await self._commit_schedule_change(schedule, context)
-        return status.build_change_result(previous, schedule, result, f"{secrets_warning} {job_warning}")
+        return status.build_change_result(previous, schedule, result, context, f"{secrets_warning} {job_warning}")
 
     def _strip_submission_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
         """Return a schedule's submission without the secrets that the workers supply, and a warning or ""."""
@@ -290,7 +304,8 @@ class Schedules:
     async def pause(self, name: str) -> Status:
         """Start no further occurrences. An active run and the backfills continue."""
         context = self._build_schedule_context()
-        return await self._commit_schedule_change(replace(self._schedule_with_latest_run_states(name, context), paused=True), context)
+        paused = replace(self._schedule_with_latest_run_states(name, context), paused=True)
+        return await self._commit_schedule_change(rules.record_omitted_occurrences(paused, context), context)
 
     async def resume(self, name: str, by_operator: bool, rewind: bool) -> Change:
         """Continue from the current time. rules.build_resumed_schedule explains `rewind`."""
@@ -302,7 +317,7 @@ class Schedules:
         )
         if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} cannot be resumed, because {blocker.reason}; {blocker.fix}.")
-        return status.build_change_result(previous, schedule, await self._commit_schedule_change(schedule, context))
+        return status.build_change_result(previous, schedule, await self._commit_schedule_change(schedule, context), context)
 
     async def delete(self, name: str) -> None:
         """Delete a schedule. An active run continues."""
@@ -315,9 +330,26 @@ class Schedules:
         context = self._build_schedule_context()
         previous = self._schedule_with_latest_run_states(name, context)
         schedule = backfills.cancel_queued_runs(previous, request)
-        return await self._commit_schedule_change(schedule, context), backfills.count_queued_runs(previous) - backfills.count_queued_runs(
-            schedule
-        )
+        return await self._commit_schedule_change(schedule, context), previous.queued_run_count - schedule.queued_run_count
+
+    async def dismiss_failures(self, name: str, time: str) -> Status:
+        """Dismiss the failures of a date, a time or a range, or all failures if `time` is ""."""
+        self._require_ledger_support("the dismissal")
+        context = self._build_schedule_context()
+        schedule = self._schedule_with_latest_run_states(name, context)
+        try:
+            schedule = ledger.dismiss_failures(schedule, *backfills.parse_optional_period(schedule, time))
+        except cron.CronError as error:
+            raise ScheduleError(400, f"{error}.") from None
+        if not time:
+            schedule = replace(schedule, forgotten_s=None)
+        return await self._commit_schedule_change(history.prune_results(schedule), context)
+
+    async def send_test_notification(self, name: str) -> str:
+        """Post a test message, and return the name of its URL."""
+        schedule = self._schedule_with_latest_run_states(name, self._build_schedule_context())
+        await self._master.notifications.send_test_message(schedule)
+        return schedule.notify
 
     async def request_manual_runs(self, name: str, request: Request) -> Accepted:
         """Start or queue the runs of a request, unless an earlier attempt of the same request has done so."""
@@ -325,69 +357,83 @@ class Schedules:
         schedule = self._schedule_with_latest_run_states(name, context)
         if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} is blocked, because {blocker.reason}; {blocker.fix}.")
-        warning = ""
-        if not backfills.count_runs_of_request(schedule, request.id, context):
+        is_repeated = backfills.is_repeated_request(schedule, request, context)
+        if is_repeated:
+            times = backfills.select_times_of_repeated_request(schedule, request, context)
+            warnings = []
+        else:
             times = backfills.select_run_times(schedule, request, context.now_s)
-            backfills.reject_written_times(schedule, request, times, context)
-            warning = backfills.selected_times_warning(schedule, request, times, context.now_s)
-            if times:
-                warning += " " + await self._start_or_queue_runs(schedule, request, times, context)
+            warnings = await self._accept_request(schedule, request, times, context)
         try:
-            return await self._commit_manual_run_request(name, request.id, warning.strip())
+            schedule, context = self._store_run_results(name)
+            accepted = backfills.build_response(schedule, request, times, context)
+            await self._master.barrier()
         except (NotAlive, NotDurable) as error:
             error.uncertain = True  # The driver or the backfill may be stored.
             raise
+        return replace(accepted, warning=" ".join(filter(None, warnings)), is_repeated=is_repeated)
 
-    async def _start_or_queue_runs(self, schedule: Schedule, request: Request, times: list[int], context: Context) -> str:
-        """Start a single run if nothing precedes it, and otherwise queue the runs. Return a warning or ""."""
+    async def _accept_request(self, schedule: Schedule, request: Request, times: list[int], context: Context) -> list[str]:
+        """Store a new request with its runs, and return its warnings."""
+        job = _parse_job_description(schedule)
+        # A request without `queue` gets an error for a pending time.
+        new_times = backfills.remove_pending_times(schedule, request, times, job, context) if request.queue else times
+        backfills.reject_written_times(schedule, request, new_times, context)
+        warnings = backfills.describe_selection_warnings(schedule, request, times, new_times, context.now_s)
+        schedule = backfills.record_request(schedule, request)
+        if not new_times:
+            self._store_schedule(schedule, context)
+            return warnings
+        return [*warnings, await self._queue_runs(schedule, request, new_times, context)]
+
+    async def _queue_runs(self, schedule: Schedule, request: Request, times: list[int], context: Context) -> str:
+        """Queue the runs, and start a single run at once if nothing precedes it. Return a warning or "".
+
+        That run also passes through the queue, so that the next leader finds it if this leader fails before it has recorded the start.
+        """
         if request.arguments:
             self._require_backfill_support("the arguments of a run")
+        if placeholders.has_offset_in_hours(request.arguments):
+            self._require_ledger_support(placeholders.HOURS_USAGE)
         submitted_by = audit.current_actor().display_name
         first = PlannedRun(times[0], schedule.manual_run_request_id(request.id), request.arguments, submitted_by)
         description = _build_run_description(schedule, first, context)
         obstacle = backfills.find_first_run_blocker(schedule, request, description, context)
         if obstacle and not request.queue:
             raise ScheduleError(409, f"No run was started, because {obstacle}. Wait until that run has ended, or kill it.")
-        if obstacle or len(times) > 1:
-            self._require_backfill_support(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
-            answer = self._master.check_submission(description)
-            if answer.ok:
-                backfill = Backfill(
-                    request.id,
-                    tuple(times),
-                    context.now_ms,
-                    arguments=request.arguments,
-                    submitted_by=submitted_by,
-                    repeats_writes=request.repeats_writes,
-                )
-                self._enqueue_backfill(schedule, backfill, context)
-        else:
-            answer = await self._master.submit(description, first.request_id)
+        backfill = Backfill(
+            request.id,
+            tuple(times),
+            context.now_ms,
+            arguments=request.arguments,
+            submitted_by=submitted_by,
+            repeats_writes=request.repeats_writes,
+        )
+        queued = backfills.enqueue_backfill(schedule, backfill)
+        if not obstacle and len(times) == 1:
+            self._store_schedule(queued, context)
+            return await self._start_single_run(schedule.name, request, description, first)
+        self._require_backfill_support(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
+        answer = self._master.check_submission(description)
         if not answer.ok:
-            raise ScheduleError(429 if answer.full else 409, answer.message)
+            raise ScheduleError(409, answer.message)
+        if why := limits.state_store_limit_error(queued, context.cluster.schedules, context.cluster.policy.max_store_bytes):
+            raise ScheduleError(409, why)
+        self._store_schedule(queued, context)
         return answer.warning
 
-    def _enqueue_backfill(self, schedule: Schedule, backfill: Backfill, context: Context) -> None:
-        schedule = backfills.enqueue_backfill(schedule, backfill)
-        if why := limits.state_store_limit_error(schedule, context.cluster.schedules, context.cluster.policy.max_store_bytes):
-            raise ScheduleError(409, why)
-        self._store_schedule(schedule, context)
-
-    async def _commit_manual_run_request(self, name: str, request: str, warning: str) -> Accepted:
-        """Record a request's first driver durably, and describe the request's runs."""
-        context = self._build_schedule_context()
-        schedule = self._schedule_with_latest_run_states(name, context)
-        driver_id = rules.manual_run_driver_id(schedule, request, 0, context)
-        driver = context.cluster.find_driver(driver_id)
-        # A repeated request without a time would select a later occurrence than its driver may have got.
-        if driver and (time := driver.description.environment.get(TIME_VARIABLE)):
-            schedule = history.record_manual_run(schedule, int(datetime.fromisoformat(time).timestamp()), driver_id, request)
-        self._store_schedule(schedule, context)
-        first_s = backfills.first_run_time_s(schedule, request)
-        first_time = None if first_s is None else status.format_time_in_schedule_zone(schedule, first_s)
-        accepted = Accepted(driver_id, first_time, request, backfills.count_runs_of_request(schedule, request, context), warning)
-        await self._master.barrier()
-        return accepted
+    async def _start_single_run(self, name: str, request: Request, description: DriverDescription, run: PlannedRun) -> str:
+        """Start the only queued run, or remove it from the queue if the leader rejects it. Return a warning or ""."""
+        try:
+            answer = await self._master.submit(description, run.request_id)
+        except (NotAlive, NotDurable) as error:
+            error.uncertain = True  # The queued run may be stored.
+            raise
+        schedule, context = self._store_run_results(name)
+        if not rules.manual_run_driver_id(schedule, request.id, 0, context):
+            await self._commit_schedule_change(backfills.withdraw_request(schedule, request), context)
+            raise ScheduleError(429 if answer.full else 409, answer.message)
+        return answer.warning
 
 
 def _parse_job_description(schedule: Schedule) -> DriverDescription:

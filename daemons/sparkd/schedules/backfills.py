@@ -3,21 +3,26 @@
 from __future__ import annotations
 
 import json
+import math
 import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from datetime import datetime
 from itertools import islice
 
 from ..core import codec
-from ..core.schedule_records import Backfill, Schedule
+from ..core.revocations import fingerprint
+from ..core.schedule_records import TIME_VARIABLE, Backfill, Result, Schedule
 from ..core.values import DriverDescription
 from ..errors import ScheduleError
-from . import cron, history, rules, written_dates
-from .rules import Context
+from . import cron, ledger, rules, written_dates
+from .rules import Context, PlannedRun
 
 #: The limits of one schedule's queue, which is a part of the schedule's record.
 MAX_QUEUED_RUNS = 1000
 MAX_QUEUE_BYTES = 32 * 1024
+#: The record has the ids of this many requests. An older request is recognized by its queued runs and its drivers.
+MAX_REQUESTS = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,24 +46,37 @@ class Request:
         """Whether the request can select more than one time."""
         return self.failed or ".." in self.time
 
+    @property
+    def options_hash(self) -> str:
+        """A short hash of the options that select the runs."""
+        return fingerprint(json.dumps([self.time, self.failed, self.arguments]).encode())[:8]
+
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """The response to a Request. `id` and `scheduled_time` belong to its first run. `id` is "" while that run is queued."""
+    """The response to a Request.
+
+    id, scheduled_time, count: the request's first driver, which is "" while that run is queued, its first time, and its number of runs.
+    times: all selected times, including those that another request has queued. is_repeated: an earlier request had the same id.
+    removed_runs: see Schedule.
+    """
 
     id: str
     scheduled_time: str | None
     request: str
     count: int
+    times: tuple[str, ...]
+    removed_runs: int
     warning: str = ""
+    is_repeated: bool = False
 
 
 def select_run_times(schedule: Schedule, request: Request, now_s: int) -> list[int]:
-    """Return the scheduled times of a request's runs, in order. Raises ScheduleError."""
+    """Return the scheduled times that a request selects, in order. Raises ScheduleError."""
     expression, zone = schedule.cron, schedule.time_zone
     try:
         if request.failed:
-            return _select_failed_times_to_rerun(schedule, request.time)
+            return _collect_times_within_limit(_iterate_failed_times(schedule, request.time))
         if request.can_select_multiple_runs:
             return _select_times_in_range(schedule, request.time, now_s)
         if request.time:
@@ -79,23 +97,46 @@ def _select_times_in_range(schedule: Schedule, text: str, now_s: int) -> list[in
     return times
 
 
-def _select_failed_times_to_rerun(schedule: Schedule, text: str) -> list[int]:
-    """Return the failed and missed times within a period, except those that already have a queued or active run."""
-    pending = {result.scheduled_s for result in schedule.results if not result.state}
+def _iterate_failed_times(schedule: Schedule, text: str) -> Iterator[int]:
+    """Yield the failed and missed times within a period, once for each date."""
+    start_s, end_s = parse_optional_period(schedule, text)
+    previous_period = None
+    for failure in ledger.select_failures(schedule):
+        span = ledger.clip_span(schedule, failure, start_s, end_s)
+        for unix_s in ledger.iterate_times(schedule, span) if span else ():
+            period = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
+            if period != previous_period:  # An earlier expression may have had several times on one date.
+                yield unix_s
+            previous_period = period
+
+
+def parse_optional_period(schedule: Schedule, text: str) -> tuple[float, float]:
+    """Return the first and the last second of a value of --for, or all time for "". Raises CronError."""
+    return cron.parse_period(schedule.cron, schedule.time_zone, text) if text else (-math.inf, math.inf)
+
+
+def remove_pending_times(schedule: Schedule, request: Request, times: list[int], job: DriverDescription, context: Context) -> list[int]:
+    """Return the times for which no earlier request has an equal queued or active run. `job` is the schedule's parsed submission.
+
+    For --failed, each pending run counts, because it will replace the failure.
+    """
+    pending = set()
     for backfill in schedule.backfills:
-        pending.update(backfill.times_s)
-    return sorted(set(_collect_times_within_limit(unix_s for unix_s in _failed_times_in_period(schedule, text) if unix_s not in pending)))
+        if request.failed or backfill.arguments == request.arguments:
+            pending.update(backfill.times_s)
+    for result in schedule.results:
+        if not result.state and (request.failed or _is_equal_manual_run(schedule, result, request, job, context)):
+            pending.add(result.scheduled_s)
+    return [unix_s for unix_s in times if unix_s not in pending]
 
 
-def _failed_times_in_period(schedule: Schedule, text: str) -> Iterator[int]:
-    expression, zone = schedule.cron, schedule.time_zone
-    period = cron.parse_period(expression, zone, text) if text else None
-    for result in history.unresolved_failures(schedule):
-        first_s, last_s = result.first_s or result.scheduled_s, result.scheduled_s
-        start_s, end_s = (max(first_s, period[0]), min(last_s, period[1])) if period else (first_s, last_s)
-        # The ends of a missed range are no occurrences if the expression has changed since.
-        yield from (unix_s for unix_s in {first_s, last_s} if start_s <= unix_s <= end_s)
-        yield from cron.occurrences_in_range(expression, zone, max(start_s, first_s + 1), min(end_s, last_s - 1))
+def _is_equal_manual_run(schedule: Schedule, active: Result, request: Request, job: DriverDescription, context: Context) -> bool:
+    """Return whether an active run has the code and the arguments that a request would give it."""
+    driver = context.cluster.drivers[active.driver_id]
+    if not active.manual or driver.submitted_ms < schedule.deployed_ms:
+        return False
+    requested = rules.build_run_description(schedule, job, PlannedRun(active.scheduled_s, "", request.arguments), context)
+    return (requested.argv, requested.arguments) == (driver.description.argv, driver.description.arguments)
 
 
 def _collect_times_within_limit(times: Iterator[int]) -> list[int]:
@@ -127,23 +168,50 @@ def _format_command_with_repeat_writes(schedule: Schedule, request: Request) -> 
     return shlex.join(words)
 
 
-def selected_times_warning(schedule: Schedule, request: Request, times: list[int], now_s: int) -> str:
-    """Return what the user must know about the selected times, or ""."""
-    if times and times[-1] > now_s:
-        return "The scheduled time is in the future. If this run begins an unrepeatable write, the occurrence of that time does not start."
-    if not request.failed or schedule.forgotten_s is None:
-        return ""
-    if request.time and cron.parse_period(schedule.cron, schedule.time_zone, request.time)[0] > schedule.forgotten_s:
-        return ""
-    time = cron.to_local_time(schedule.time_zone, schedule.forgotten_s).isoformat()
-    return f"The history has dropped failures up to {time}, so --failed omits them. To repeat those runs, pass a range without --failed."
+def describe_selection_warnings(schedule: Schedule, request: Request, times: list[int], new_times: list[int], now_s: int) -> list[str]:
+    """Return what the user must know about the selected times. Only `new_times` get a run."""
+    warnings = []
+    pending = sorted(set(times) - set(new_times))
+    if pending:
+        dates = written_dates.format_times(schedule, pending)
+        warnings.append(f"No further run was queued for {dates}, because such a run is already queued or active.")
+    if new_times and new_times[-1] > now_s and not request.failed:
+        warnings.append(
+            "The scheduled time is in the future. If this run begins an unrepeatable write, the occurrence of that time does not start."
+        )
+    if request.failed and schedule.forgotten_s is not None and parse_optional_period(schedule, request.time)[0] <= schedule.forgotten_s:
+        time = cron.to_local_time(schedule.time_zone, schedule.forgotten_s).isoformat()
+        warnings.append(
+            f"The ledger has dropped failures up to {time}, so --failed omits them. To repeat those runs, pass a range without --failed."
+        )
+    return warnings
+
+
+def is_repeated_request(schedule: Schedule, request: Request, context: Context) -> bool:
+    """Return whether an earlier request had the same id. Raises ScheduleError if that request had other options."""
+    options_hash = dict(schedule.requests).get(request.id)
+    if options_hash not in (None, request.options_hash):
+        message = "An earlier request with this --request-id had other times or arguments, so no run was queued. Use a new request id."
+        raise ScheduleError(409, message)
+    return options_hash is not None or count_runs_of_request(schedule, request.id, context) > 0
+
+
+def record_request(schedule: Schedule, request: Request) -> Schedule:
+    """Return a schedule that recognizes a repetition of a request, even if that request has queued no run."""
+    return replace(schedule, requests=(*schedule.requests, (request.id, request.options_hash))[-MAX_REQUESTS:])
+
+
+def withdraw_request(schedule: Schedule, request: Request) -> Schedule:
+    """Return a schedule without a request whose only run the leader has rejected, so that the client can repeat the request."""
+    requests = tuple(entry for entry in schedule.requests if entry[0] != request.id)
+    return replace(cancel_queued_runs(schedule, request.id), requests=requests)
 
 
 def enqueue_backfill(schedule: Schedule, backfill: Backfill) -> Schedule:
     """Return a schedule with another backfill at the end of its queue. Raises ScheduleError."""
     changed = replace(schedule, backfills=(*schedule.backfills, backfill))
     advice = f"Wait for the queued runs, or cancel them with `sparkd schedule cancel {schedule.name}`."
-    count = count_queued_runs(changed)
+    count = changed.queued_run_count
     if count > MAX_QUEUED_RUNS:
         raise ScheduleError(409, f"The schedule would have {count} queued runs, but the limit is {MAX_QUEUED_RUNS}. {advice}")
     size = len(json.dumps(codec.encode(changed.backfills)))
@@ -155,12 +223,7 @@ def enqueue_backfill(schedule: Schedule, backfill: Backfill) -> Schedule:
 
 def cancel_queued_runs(schedule: Schedule, request: str) -> Schedule:
     """Return a schedule without the queued runs of one request, or without any queued runs if `request` is ""."""
-    return replace(schedule, backfills=tuple(backfill for backfill in schedule.backfills if request not in ("", backfill.id)))
-
-
-def count_queued_runs(schedule: Schedule) -> int:
-    """Return the number of queued runs."""
-    return sum(len(backfill.times_s) for backfill in schedule.backfills)
+    return schedule.with_shorter_queue(backfill for backfill in schedule.backfills if request not in ("", backfill.id))
 
 
 def count_runs_of_request(schedule: Schedule, request: str, context: Context) -> int:
@@ -174,11 +237,37 @@ def count_runs_of_request(schedule: Schedule, request: str, context: Context) ->
     return count
 
 
-def first_run_time_s(schedule: Schedule, request: str) -> int | None:
-    """Return the scheduled time of a request's first run, or None if it has no runs."""
-    started = [result.scheduled_s for result in schedule.results if result.request == request]
-    queued = [backfill.times_s[0] for backfill in schedule.backfills if backfill.id == request]
-    return min((*started, *queued), default=None)
+def _list_times_of_request(schedule: Schedule, request: str, context: Context) -> list[int]:
+    """Return the times of a request's runs in order, as far as the history, the queue and the first driver still have them."""
+    times = [result.scheduled_s for result in schedule.results if result.request == request]
+    for backfill in schedule.backfills:
+        if backfill.id == request:
+            times += backfill.times_s
+    driver = context.cluster.find_driver(rules.manual_run_driver_id(schedule, request, 0, context))
+    if driver is not None and TIME_VARIABLE in driver.description.environment and not times:
+        times.append(int(datetime.fromisoformat(driver.description.environment[TIME_VARIABLE]).timestamp()))
+    return sorted(times)
+
+
+def select_times_of_repeated_request(schedule: Schedule, request: Request, context: Context) -> list[int]:
+    """Return the times that an earlier request with the same id has selected. Raises ScheduleError."""
+    known = _list_times_of_request(schedule, request.id, context)
+    if known and not request.time and not request.failed:  # The newest occurrence may be another by now.
+        return known
+    return sorted({*known, *select_run_times(schedule, request, context.now_s)})
+
+
+def build_response(schedule: Schedule, request: Request, times: list[int], context: Context) -> Accepted:
+    """Describe the runs of a request that the schedule has recorded."""
+    own_times = _list_times_of_request(schedule, request.id, context)
+    return Accepted(
+        id=rules.manual_run_driver_id(schedule, request.id, 0, context),
+        scheduled_time=cron.format_time(schedule.time_zone, own_times[0]) if own_times else None,
+        request=request.id,
+        count=count_runs_of_request(schedule, request.id, context),
+        times=tuple(cron.format_time(schedule.time_zone, unix_s) for unix_s in times),
+        removed_runs=schedule.removed_runs or 0,
+    )
 
 
 def find_first_run_blocker(schedule: Schedule, request: Request, description: DriverDescription, context: Context) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
 from collections.abc import Iterator
 from datetime import UTC, date, datetime, time, timedelta
 from functools import cache, lru_cache
@@ -64,6 +65,14 @@ def normalize_time_zone_name(name: str) -> str:
 def to_local_time(zone: str, unix_s: int) -> datetime:
     """Return a time in a zone. Raises CronError."""
     return datetime.fromtimestamp(unix_s, load_time_zone(zone))
+
+
+def format_time(zone: str, unix_s: int) -> str:
+    """Return a time in RFC 3339 format in a zone, or in UTC if the zone is unknown."""
+    try:
+        return to_local_time(zone, unix_s).isoformat()
+    except CronError:
+        return datetime.fromtimestamp(unix_s, UTC).isoformat()
 
 
 def _invalid_expression_error(cron: str, why: str) -> CronError:
@@ -128,27 +137,60 @@ def occurrences_in_range(cron: str, zone: str, first_s: int, last_s: int) -> Ite
         yield unix_s
 
 
-def occurrence_date(cron: str, zone: str, unix_s: int) -> date:
-    """Return an occurrence's date. If the clocks have skipped its time, that is the date of the skipped time. Raises CronError."""
+def to_nominal_time(cron: str, zone: str, unix_s: int) -> datetime:
+    """Return an occurrence's local time without a zone. If the clocks have skipped that time, return the skipped time. Raises CronError."""
     before, moment = (to_local_time(zone, second).replace(tzinfo=UTC) for second in (unix_s - 1, unix_s))
     before_s, moment_s = int(before.timestamp()), int(moment.timestamp())
     follows_gap = moment_s > before_s + 1
     if follows_gap and next_occurrence_s(cron, "UTC", moment_s - 1) != moment_s:
-        return to_local_time("UTC", min(moment_s, next_occurrence_s(cron, "UTC", before_s))).date()
-    return moment.date()
+        moment = to_local_time("UTC", min(moment_s, next_occurrence_s(cron, "UTC", before_s)))
+    return moment.replace(tzinfo=None)
+
+
+def occurrence_date(cron: str, zone: str, unix_s: int) -> date:
+    """Return an occurrence's date. If the clocks have skipped its time, that is the date of the skipped time. Raises CronError."""
+    return to_nominal_time(cron, zone, unix_s).date()
+
+
+def resolve_local_time_s(zone: str, local: datetime) -> int:
+    """Return the instant of a local time. A skipped time is the end of its gap, and `fold` selects the pass of a repeated time."""
+    first_s, second_s = _both_passes_s(zone, local)
+    if first_s <= second_s:
+        return second_s if local.fold else first_s
+    # In a gap, the offset before the change gives an instant after the change, and the offset after the change gives an earlier instant.
+    new_offset = to_local_time(zone, first_s).utcoffset()
+    return second_s + bisect_left(range(second_s, first_s), True, key=lambda unix_s: to_local_time(zone, unix_s).utcoffset() == new_offset)
+
+
+def _both_passes_s(zone: str, local: datetime) -> tuple[int, int]:
+    first_pass = local.replace(tzinfo=load_time_zone(zone), fold=0)
+    return int(first_pass.timestamp()), int(first_pass.replace(fold=1).timestamp())
+
+
+def single_time_of_day(cron: str) -> time | None:
+    """Return the time of day of an expression that has at most one occurrence on each date, and otherwise None."""
+    try:
+        minute, hour = ALIASES.get(cron, cron).split()[:2]
+        return time(int(hour), int(minute))
+    except ValueError:
+        return None
+
+
+def day_fields(cron: str) -> list[str]:
+    """Return the three fields that select an expression's dates."""
+    return ALIASES.get(cron, cron).split()[2:]
 
 
 # Each check of a date compares it with every result in the history.
 @lru_cache(maxsize=16384)
-def period_number(cron: str, zone: str, unix_s: int) -> int:
-    """Return the ordinal of a time's date if the expression has one time of day. Otherwise return the time itself."""
-    minute_and_hour = ALIASES.get(cron, cron).split()[:2]
-    if not all(field.isdigit() for field in minute_and_hour):
-        return unix_s
+def period_bounds_s(cron: str, zone: str, unix_s: int) -> tuple[int, int]:
+    """Return the first and the last second of a time's date if the expression has one time of day. Otherwise return the time twice."""
+    if single_time_of_day(cron) is None:
+        return unix_s, unix_s
     try:
-        return occurrence_date(cron, zone, unix_s).toordinal()
+        return _day_bounds_s(cron, zone, occurrence_date(cron, zone, unix_s))
     except CronError:  # The schedule is blocked, but its runs must still be recorded.
-        return unix_s
+        return unix_s, unix_s
 
 
 def normalize_expression(cron: str) -> str:
@@ -226,12 +268,26 @@ def _parse_date_or_time(cron: str, zone: str, text: str) -> tuple[int, int]:
     if moment is None or moment.year not in _YEARS:
         raise CronError(f"{text[:MAX_LENGTH]!r} is neither a date such as 2027-01-31 nor a time such as 2027-01-31T02:00")
     if "T" not in text.upper() and " " not in text:
-        return _start_of_day_s(cron, zone, moment.date()), _start_of_day_s(cron, zone, moment.date() + timedelta(days=1)) - 1
-    unix_s = int((moment if moment.tzinfo else moment.replace(tzinfo=load_time_zone(zone))).timestamp())
+        return _day_bounds_s(cron, zone, moment.date())
+    if moment.tzinfo is None:
+        _reject_ambiguous_time(cron, zone, moment)
+    unix_s = int(moment.timestamp()) if moment.tzinfo else resolve_local_time_s(zone, moment)
     return unix_s, unix_s
+
+
+def _reject_ambiguous_time(cron: str, zone: str, local: datetime) -> None:
+    """Raise CronError if both passes of a repeated time are occurrences."""
+    first_s, second_s = _both_passes_s(zone, local)
+    if first_s < second_s and next_occurrence_s(cron, zone, second_s - 1) == second_s:
+        first, second = (to_local_time(zone, unix_s).isoformat() for unix_s in (first_s, second_s))
+        raise CronError(f"The schedule runs twice at {local.isoformat()}, because the clocks go back. Pass {first} or {second}")
+
+
+def _day_bounds_s(cron: str, zone: str, day: date) -> tuple[int, int]:
+    return _start_of_day_s(cron, zone, day), _start_of_day_s(cron, zone, day + timedelta(days=1)) - 1
 
 
 def _start_of_day_s(cron: str, zone: str, day: date) -> int:
     """Return the first second at which an occurrence can have this date."""
-    midnight_s = int(datetime.combine(day, time(), load_time_zone(zone)).timestamp())
+    midnight_s = resolve_local_time_s(zone, datetime.combine(day, time()))
     return midnight_s if occurrence_date(cron, zone, midnight_s) == day else midnight_s + 1

@@ -1,96 +1,134 @@
-"""Records the results of a schedule's runs, and finds the failures that no later run has repaired."""
+"""Records a schedule's runs and omitted occurrences in its history, its ledger and its outbox."""
 
 from __future__ import annotations
 
-import contextlib
-from collections.abc import Callable
 from dataclasses import replace
 
 from ..core import measurements
 from ..core.cluster import Cluster
 from ..core.entities import Driver
-from ..core.schedule_records import Peak, Result, Schedule, WriteHistory
+from ..core.schedule_records import Peak, Result, Schedule, Span
 from ..core.states import DriverState
-from . import cron, submission, written_dates
+from . import cron, ledger, outbox, submission, written_dates
 
-MISSED = "MISSED"
-#: The history keeps this many of the newest results, and older failures up to MAX_RESULTS in total.
-RECENT_RESULTS = 30
+#: The history has at most this many results. `prune_results` has their priorities.
 MAX_RESULTS = 60
-#: The history also keeps this many runs that have written a future date, so that the occurrences of those dates do not start.
+RECENT_RESULTS = 30
+LAST_STARTED_RESULTS = 10
+#: The history keeps this many runs that have written a future date, so that the occurrences of those dates do not start.
 MAX_FUTURE_RESULTS = 20
 
 
-def missed_results_before_run(schedule: Schedule, started_s: int) -> list[Result]:
-    """Return the entries for the occurrences between the cursor and a run, except those that a manual run has written."""
-    missed = _missed_results_in_range(schedule, schedule.cursor_s + 1, started_s - 1)
-    for written in written_dates.select_written_results(schedule):
-        parts = [part for result in missed for part in _split_missed_range(schedule, result, written.scheduled_s)]
-        missed = [part for part in parts if part.scheduled_s != written.scheduled_s]
-    return missed
+def record_omitted_occurrences(schedule: Schedule, until_s: int, state: str) -> Schedule:
+    """Give the occurrences after the cursor and up to a time a state without a run, and advance the cursor past them."""
+    try:
+        first_s = cron.next_occurrence_s(schedule.cron, schedule.time_zone, schedule.cursor_s)
+        last_s = cron.latest_due_occurrence_s(schedule.cron, schedule.time_zone, schedule.cursor_s, until_s)
+    except (ValueError, OverflowError):  # The schedule is blocked, and its occurrences are unknown.
+        return schedule
+    if last_s is None:
+        return schedule
+    schedule = replace(schedule, cursor_s=last_s)
+    for span in ledger.remove_times(schedule, Span(first_s, last_s, state), _list_times_with_valid_run(schedule)):
+        schedule = ledger.record_span(schedule, span)
+        if state == ledger.MISSED:
+            schedule = outbox.add_failure(schedule, span_to_result(span))
+    return prune_results(schedule)
 
 
-def _missed_results_in_range(schedule: Schedule, start_s: int, end_s: int, known_s: tuple[int, ...] = ()) -> list[Result]:
-    """Return one entry for the occurrences and the times of `known_s` within a period, if there are any."""
-    times = [unix_s for unix_s in known_s if start_s <= unix_s <= end_s]
-    with contextlib.suppress(cron.CronError):  # The schedule is blocked, but its run must still be recorded.
-        newest_s = cron.latest_due_occurrence_s(schedule.cron, schedule.time_zone, start_s - 1, end_s)
-        if newest_s is not None:
-            times += (cron.next_occurrence_s(schedule.cron, schedule.time_zone, start_s - 1), newest_s)
-    if not times:
-        return []
-    first_s, last_s = min(times), max(times)
-    return [Result(last_s, MISSED, first_s=first_s if first_s < last_s else None)]
+def _list_times_with_valid_run(schedule: Schedule) -> list[int]:
+    """Return the times whose outcome an omitted occurrence does not replace. A run before its time counts only if it has written."""
+    ended = [result for result in schedule.results if result.ended_ms is not None and result.ended_ms >= 1000 * result.scheduled_s]
+    return [result.scheduled_s for result in (*ended, *written_dates.select_written_results(schedule))]
+
+
+def add_ledger_if_absent(schedule: Schedule, now_s: int) -> Schedule:
+    """Return a schedule whose ledger has at least the outcomes in its history.
+
+    Stored by 0.8.0 or earlier: the record has no ledger. A leader of 0.8.0 also removes the ledger when it changes the record.
+    """
+    if schedule.ledger:
+        return schedule
+    for result in schedule.results:
+        if result.state:
+            schedule = ledger.record_result(schedule, result)
+    newest = schedule.results[-RECENT_RESULTS:]
+    if schedule.paused and len(newest) == RECENT_RESULTS and all(result.manual for result in newest):
+        # The history may have dropped a backfill's runs for the occurrences of this pause.
+        schedule = record_omitted_occurrences(schedule, now_s, ledger.UNKNOWN)
+    return schedule
 
 
 def record_started_occurrence(schedule: Schedule, scheduled_s: int, driver_id: str) -> Schedule:
     """Add an occurrence's run and the missed occurrences before it, and advance the cursor."""
     result = Result(scheduled_s, "", driver_id, wrote=written_dates.assess_date(schedule, scheduled_s))
-    missed = missed_results_before_run(schedule, scheduled_s)
-    schedule = written_dates.record_first_occurrence(schedule, scheduled_s)
-    return append_and_prune_results(replace(schedule, cursor_s=scheduled_s), *missed, result)
-
-
-def record_skipped_occurrence(schedule: Schedule, scheduled_s: int, now_ms: int) -> Schedule:
-    """Advance the cursor past an occurrence whose date is already written, and add the missed occurrences before it."""
-    missed = missed_results_before_run(schedule, scheduled_s)
-    schedule = written_dates.record_skipped_runs(schedule, "", [scheduled_s], now_ms)
-    return append_and_prune_results(replace(schedule, cursor_s=scheduled_s), *missed)
+    schedule = record_omitted_occurrences(schedule, scheduled_s - 1, ledger.MISSED)
+    return prune_results(replace(schedule, cursor_s=scheduled_s, results=(*schedule.results, result)))
 
 
 def record_manual_run(schedule: Schedule, scheduled_s: int, driver_id: str, request: str) -> Schedule:
-    """Add a run of `sparkd schedule run`, unless a repeated request has already added it. The cursor does not change."""
-    if any(result.driver_id == driver_id for result in schedule.results):
-        return schedule
-    results = tuple(part for result in schedule.results for part in _split_missed_range(schedule, result, scheduled_s))
+    """Add a run of `sparkd schedule run`. The cursor does not change."""
     run = Result(scheduled_s, "", driver_id, manual=True, request=request, wrote=written_dates.assess_date(schedule, scheduled_s))
-    return append_and_prune_results(replace(schedule, results=results), run)
+    return prune_results(replace(schedule, results=(*schedule.results, run)))
 
 
-def _split_missed_range(schedule: Schedule, result: Result, scheduled_s: int) -> list[Result]:
-    """Give one time of a range of missed occurrences its own entry, so that a run for that time repairs only that entry."""
-    if result.first_s is None or not result.first_s <= scheduled_s <= result.scheduled_s:
-        return [result]
-    ends = (result.first_s, result.scheduled_s)  # These times are no occurrences if the expression has changed since.
-    return [
-        *_missed_results_in_range(schedule, result.first_s, scheduled_s - 1, ends),
-        *_missed_results_in_range(schedule, scheduled_s, scheduled_s, ends),
-        *_missed_results_in_range(schedule, scheduled_s + 1, result.scheduled_s, ends),
+def span_to_result(span: Span) -> Result:
+    """Return a history entry for times that have no run in the history."""
+    return Result(span.last_s, span.state, first_s=span.first_s if span.first_s < span.last_s else None)
+
+
+def list_failures(schedule: Schedule) -> list[Result]:
+    """Return the ledger's failures in order of time. A time has its newest run if the history has that run, and is otherwise in a range."""
+    newest_runs = _index_newest_ended_runs(schedule)
+    failures = []
+    for span in ledger.select_failures(schedule):
+        times = [unix_s for unix_s in newest_runs if span.first_s <= unix_s <= span.last_s] if span.state == ledger.FAILED else []
+        failures += [newest_runs[unix_s] for unix_s in times]
+        failures += map(span_to_result, ledger.remove_times(schedule, span, times))
+    return sorted(failures, key=lambda result: result.scheduled_s)
+
+
+def _index_newest_ended_runs(schedule: Schedule) -> dict[int, Result]:
+    return {result.scheduled_s: result for result in schedule.results if result.state and result.driver_id}
+
+
+def prune_results(schedule: Schedule) -> Schedule:
+    """Return a schedule whose history has the ledger's missed ranges, and at most MAX_RESULTS entries."""
+    results = _list_runs_and_missed_ranges(schedule)
+    past = sorted((result for result in results if result.scheduled_s <= schedule.cursor_s), key=lambda result: result.scheduled_s)
+    by_priority = [
+        *(result for result in results if not result.state),
+        *_select_written_future_results(schedule),
+        *past[-RECENT_RESULTS:],  # A backfill must not displace the recent nights.
+        *results[-LAST_STARTED_RESULTS:],
+        *reversed(_select_unrepaired_results(schedule, results)),
+        *reversed(results[-RECENT_RESULTS:]),
     ]
+    kept = set(list(dict.fromkeys(by_priority))[:MAX_RESULTS])
+    schedule = written_dates.record_dropped_results(schedule, (result for result in results if result not in kept))
+    return replace(schedule, results=tuple(result for result in results if result in kept))
 
 
-def append_and_prune_results(schedule: Schedule, *added: Result) -> Schedule:
-    """Append results, and drop the oldest. Many runs for past dates must not hide a failure or the result of the last occurrence."""
-    schedule = replace(schedule, results=(*schedule.results, *added))
-    kept = {*schedule.results[-RECENT_RESULTS:], _last_ended_occurrence(schedule), last_occurrence_result(schedule)} - {None}
-    kept.update(_select_written_future_results(schedule))
-    older_failures = [result for result in unresolved_failures(schedule) if result not in kept]
-    forgotten = older_failures[: max(0, len(older_failures) + len(kept) - MAX_RESULTS)]
-    kept.update(older_failures[len(forgotten) :])
-    if forgotten:
-        schedule = replace(schedule, forgotten_s=max(forgotten[-1].scheduled_s, schedule.forgotten_s or forgotten[-1].scheduled_s))
-    schedule = written_dates.record_dropped_results(schedule, (result for result in schedule.results if result not in kept))
-    return replace(schedule, results=tuple(result for result in schedule.results if result in kept))
+def _list_runs_and_missed_ranges(schedule: Schedule) -> list[Result]:
+    """Return the runs in order of their starts, with each missed range before the next occurrence.
+
+    A leader of 0.8.0 reads only the history, so these entries also keep the missed ranges through a failover during an upgrade.
+    """
+    missed = [span for span in ledger.select_failures(schedule) if span.state == ledger.MISSED]
+    results = []
+    for run in schedule.results:
+        if run.state == ledger.MISSED:
+            continue
+        while missed and not run.manual and missed[0].last_s < run.scheduled_s:
+            results.append(span_to_result(missed.pop(0)))
+        results.append(run)
+    return [*results, *map(span_to_result, missed)]
+
+
+def _select_unrepaired_results(schedule: Schedule, results: list[Result]) -> list[Result]:
+    newest = {result.scheduled_s: result for result in results if result.state}
+    failed = [result for _, result in sorted(newest.items()) if result.state != DriverState.FINISHED]
+    return [result for result in failed if ledger.find_state(schedule, result.scheduled_s) in ledger.FAILURES]
 
 
 def _select_written_future_results(schedule: Schedule) -> list[Result]:
@@ -100,56 +138,29 @@ def _select_written_future_results(schedule: Schedule) -> list[Result]:
     return future[:MAX_FUTURE_RESULTS]
 
 
-def convert_to_time_zone(schedule: Schedule, zone: str) -> Schedule:
-    """Return a schedule in another time zone, whose past and queued runs keep their dates and their times of day."""
-    if zone == schedule.time_zone:
-        return schedule
-
-    def convert_time_to_zone(unix_s: int) -> int:
-        return int(cron.to_local_time(schedule.time_zone, unix_s).replace(tzinfo=cron.load_time_zone(zone)).timestamp())
-
-    def convert_result_to_zone(result: Result) -> Result:
-        return replace(
-            result, scheduled_s=convert_time_to_zone(result.scheduled_s), first_s=result.first_s and convert_time_to_zone(result.first_s)
-        )
-
-    try:
-        return replace(
-            schedule,
-            time_zone=zone,
-            results=tuple(map(convert_result_to_zone, schedule.results)),
-            outbox=tuple(map(convert_result_to_zone, schedule.outbox)),
-            forgotten_s=schedule.forgotten_s and convert_time_to_zone(schedule.forgotten_s),
-            writes=_convert_write_history(schedule.writes, convert_time_to_zone),
-            backfills=tuple(
-                replace(backfill, times_s=tuple(map(convert_time_to_zone, backfill.times_s))) for backfill in schedule.backfills
-            ),
-        )
-    except cron.CronError:  # A deployment replaces a zone that this leader does not have.
-        return schedule
-
-
-def _convert_write_history(writes: WriteHistory, convert: Callable[[int], int]) -> WriteHistory:
-    return replace(
-        writes,
-        first_occurrence_s=writes.first_occurrence_s and convert(writes.first_occurrence_s),
-        dropped_s=tuple((convert(first_s), convert(last_s)) for first_s, last_s in writes.dropped_s),
-        skipped=tuple(replace(runs, first_s=convert(runs.first_s), last_s=convert(runs.last_s)) for runs in writes.skipped),
-    )
-
-
 def update_results_from_drivers(schedule: Schedule, cluster: Cluster) -> Schedule:
     """Return a schedule with what the drivers of its active runs show."""
     results = tuple(result if result.state else _update_result_from_driver(schedule, result, cluster) for result in schedule.results)
     if results == schedule.results:
         return schedule
-    for before, after in zip(schedule.results, results, strict=True):
-        has_just_ended = after.state and not before.state
-        driver = cluster.find_driver(after.driver_id) if has_just_ended else None
+    ended = [after for before, after in zip(schedule.results, results, strict=True) if after.state and not before.state]
+    schedule = replace(schedule, results=results)
+    for result in ended:
+        driver = cluster.find_driver(result.driver_id)
         if driver is not None:
             schedule = written_dates.record_ended_driver(schedule, driver)
-    successes = [result.ended_ms or 0 for result in results if result.state == DriverState.FINISHED]
-    return replace(schedule, results=results, last_success_ms=max(successes, default=schedule.last_success_ms))
+        schedule = record_outcome(schedule, result)
+    return schedule
+
+
+def record_outcome(schedule: Schedule, result: Result) -> Schedule:
+    """Record the outcome of a run that has just ended, and that the history already has."""
+    schedule = ledger.record_result(schedule, result)
+    if result.state == DriverState.FINISHED:
+        schedule = replace(schedule, last_success_ms=result.ended_ms)
+    else:
+        schedule = outbox.add_failure(schedule, result)
+    return prune_results(schedule)
 
 
 def _update_result_from_driver(schedule: Schedule, result: Result, cluster: Cluster) -> Result:
@@ -181,34 +192,3 @@ def _executor_peak_memory(driver: Driver, cluster: Cluster) -> Peak | None:
     applications = cluster.applications_of_driver(driver.id)
     usage = measurements.application_usage(cluster.workers, applications[-1]) if applications else None
     return Peak(usage.peak_memory_mb, measurements.executor_memory_limit_mb(applications[-1])) if usage and usage.peak_memory_mb else None
-
-
-def unresolved_failures(schedule: Schedule) -> list[Result]:
-    """Return the results of the times whose newest ended run did not succeed, or that were missed, in order of time."""
-    newest = {result.scheduled_s: result for result in schedule.results if result.state}
-    return [result for _, result in sorted(newest.items()) if result.state != DriverState.FINISHED]
-
-
-def current_failure(schedule: Schedule, now_s: int) -> Result | None:
-    """Return the failure that makes a schedule unhealthy: its last occurrence, or else a past time without a later success."""
-    outcome = last_occurrence_result(schedule)
-    if outcome is not None and outcome.state != DriverState.FINISHED:
-        return outcome
-    past = [result for result in unresolved_failures(schedule) if result.scheduled_s <= now_s]
-    if not past or any(result.state == DriverState.FINISHED and result.scheduled_s > past[-1].scheduled_s for result in schedule.results):
-        return None
-    return past[-1]
-
-
-def last_occurrence_result(schedule: Schedule) -> Result | None:
-    """Return the result of the newest occurrence that has ended or was missed. A manual run for that time replaces the result."""
-    occurrence = _last_ended_occurrence(schedule)
-    if occurrence is None:
-        return None
-    return next(result for result in reversed(schedule.results) if result.state and result.scheduled_s == occurrence.scheduled_s)
-
-
-def _last_ended_occurrence(schedule: Schedule) -> Result | None:
-    # A result after the cursor comes from a leader whose clock was ahead.
-    ended = [result for result in schedule.results if result.state and not result.manual and result.scheduled_s <= schedule.cursor_s]
-    return ended[-1] if ended else None

@@ -1,14 +1,14 @@
-"""Selects the runs that a schedule reports, and computes their messages. master/notifications.py sends the messages."""
+"""Computes the message about the failures in a schedule's outbox. master/notifications.py sends the messages."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import UTC
 from email.utils import parsedate_to_datetime
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 from ..core import diagnosis, executor_failures
 from ..core.cluster import Cluster
@@ -25,13 +25,21 @@ from ..shared.secret_keys import (
     redact_arguments,
     truncate_arguments,
 )
-from .history import MISSED, convert_to_time_zone
-from .status import format_time_in_schedule_zone
+from . import cron
+from .ledger import MISSED
 
-#: The number of undelivered notifications that a schedule keeps. Older notifications are dropped.
-MAX_OUTBOX = 30
-#: Characters of a cause. Slack rejects a section of more than 3,000 characters.
+#: Characters of a cause.
 MAX_CAUSE = 2000
+#: Discord rejects a longer text. It counts a character outside the Basic Multilingual Plane twice.
+MAX_TEXT = 2000
+#: The text lists this many of the other failures. The field `runs` lists them all.
+LISTED_FAILURES = 5
+MISSED_CAUSE = "No run was started in time, for example because the previous run was still active or the cluster had no leader."
+#: The state in a test message.
+TEST = "TEST"
+TEST_CAUSE = "This is a test message. No run has failed."
+#: The path of a Teams workflow's URL ends with this text, whatever its host is.
+TEAMS_PATH_SUFFIX = "/paths/invoke"
 #: Seconds before the first retry and the longest delay between two retries.
 FIRST_RETRY_S, MAX_RETRY_S = 2.0, 300.0
 #: The limit for a delay that a server requests, so that a wrong value does not stop the notifications.
@@ -44,7 +52,7 @@ INVALID_NAME = "--notify takes the name of a URL in spark_notification_urls, suc
 _LOOKALIKES = str.maketrans("<>`", "\N{SINGLE LEFT-POINTING ANGLE QUOTATION MARK}\N{SINGLE RIGHT-POINTING ANGLE QUOTATION MARK}'")
 
 
-def destination_name_error(name: str, known: Mapping[str, str]) -> str:
+def destination_name_error(name: str, known: Collection[str]) -> str:
     """Return why a schedule cannot notify a name, or ""."""
     if validate_schedule_name(name):
         return INVALID_NAME
@@ -56,54 +64,25 @@ def destination_name_error(name: str, known: Mapping[str, str]) -> str:
     return f"The leader has no notification URL with the name {name}. Use one of {', '.join(sorted(known))}, or {fix}."
 
 
-# The outbox
+# Retries
 
 
-def add_failures_to_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
-    """Add the failed and missed runs that the stored record lacks to the outbox. A schedule that notifies no URL has no outbox.
-
-    A killed run also counts, because its date is not processed, and the client that killed the run may not be its owner.
-    """
-    if not changed.notify:
-        return replace(changed, outbox=()) if changed.outbox else changed
-    if stored is None or stored.results == changed.results:
-        return changed
-    failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED)]
-    stored_results = convert_to_time_zone(stored, changed.time_zone).results
-    added = [result for result in failed if not any(_is_result_already_recorded(known, result) for known in stored_results)]
-    # No message has this field, and the record has little space.
-    added = [replace(result, wrote="") for result in added]
-    return replace(changed, outbox=(*changed.outbox, *added)[-MAX_OUTBOX:])
-
-
-def _is_result_already_recorded(known: Result, result: Result) -> bool:
-    """Return whether a stored entry already has a result. A manual run splits a range of missed occurrences into several entries."""
-    first_s = known.scheduled_s if known.first_s is None else known.first_s
-    return bool(known.state) and known.driver_id == result.driver_id and first_s <= result.scheduled_s <= known.scheduled_s
-
-
-def remove_from_outbox(schedule: Schedule, delivered: Result) -> Schedule:
-    """Return a schedule without a delivered notification."""
-    return replace(schedule, outbox=tuple(result for result in schedule.outbox if result != delivered))
-
-
-def retry_delay_s(failures: int, requested_s: float = 0.0) -> float:
-    """Return the delay after a number of consecutive failed requests to one URL. The server can request a longer delay."""
-    back_off_s = min(FIRST_RETRY_S * 2.0 ** min(failures - 1, 16), MAX_RETRY_S)
-    return max(back_off_s, min(requested_s, MAX_RETRY_AFTER_S))
+def retry_delay_s(failures: int) -> float:
+    """Return the delay after a number of consecutive failed requests of one schedule."""
+    return min(FIRST_RETRY_S * 2.0 ** min(failures - 1, 16), MAX_RETRY_S)
 
 
 def parse_retry_after_s(header: str, now_s: float) -> float:
     """Return the delay that the header Retry-After requests in seconds or as a date. An invalid value requests no delay."""
     if re.fullmatch(r"[0-9]+(\.[0-9]+)?", header.strip()):
-        return float(header)
+        return min(float(header), MAX_RETRY_AFTER_S)
     try:
         retry_at = parsedate_to_datetime(header)
     except (ValueError, OverflowError):
         return 0.0
     if retry_at.tzinfo is None:
         retry_at = retry_at.replace(tzinfo=UTC)
-    return max(0.0, retry_at.timestamp() - now_s)
+    return min(max(0.0, retry_at.timestamp() - now_s), MAX_RETRY_AFTER_S)
 
 
 # The cause
@@ -114,10 +93,10 @@ def may_quote_stderr(schedule: Schedule, driver: Driver) -> bool:
     return driver.state is DriverState.FAILED and driver.submitted_ms >= schedule.deployed_ms
 
 
-def describe_failure_cause(result: Result, cluster: Cluster, stderr_cause: str, exception: str) -> str:
-    """Return the unredacted cause of a result. The last two arguments come from the driver's stderr, and may be empty."""
+def describe_failure_cause(result: Result, cluster: Cluster, stderr_cause: str, exception: str, obstacle: str) -> str:
+    """Return the unredacted cause of a result. Two arguments come from the driver's stderr. `obstacle` keeps the next run from starting."""
     if result.state == MISSED:
-        return "No run was started in time, for example because the previous run was still active or the cluster had no leader."
+        return f"No run was started in time, because {obstacle}." if obstacle else MISSED_CAUSE
     driver = cluster.find_driver(result.driver_id)
     if driver is None:
         return "The cause is unknown, because the driver is no longer in the cluster's history."
@@ -177,34 +156,95 @@ class Site:
     web_uis: Sequence[str]
 
 
-def build_message(schedule: Schedule, result: Result, cause: str, has_driver_page: bool, site: Site) -> dict[str, Json]:
-    """Return the body of a notification. Slack displays `blocks`, Mattermost displays `text`, and other programs read `run`."""
-    time = format_time_in_schedule_zone(schedule, result.scheduled_s)
-    first_missed_time = None if result.first_s is None else format_time_in_schedule_zone(schedule, result.first_s)
-    page = f"/driver/?{urlencode({'driverId': result.driver_id})}" if has_driver_page else f"/schedule/?name={schedule.name}"
+def select_main_failure(schedule: Schedule) -> Result:
+    """Return the entry of the outbox whose cause a message shows: the newest run, or else the newest missed range."""
+    runs = [result for result in schedule.outbox if result.driver_id]
+    return (runs or schedule.outbox)[-1]
+
+
+def build_message(schedule: Schedule, cause: str, has_driver_page: bool, site: Site, url: str) -> dict[str, Json]:
+    """Return the body of the message about a schedule's outbox. `cause` belongs to the main failure, and `url` is the receiver's URL.
+
+    Slack displays `blocks`, Mattermost and Discord display `text`, Teams displays `attachments`, and programs read `run` and `runs`.
+    """
+    main = select_main_failure(schedule)
+    page = f"/driver/?{urlencode({'driverId': main.driver_id})}" if has_driver_page else f"/schedule/?name={schedule.name}"
     urls = [web_ui + page for web_ui in site.web_uis]
-    runs = f"runs from {first_missed_time} to {time}" if first_missed_time else f"{'manual run' if result.manual else 'run'} for {time}"
-    summary = _to_plain_text(f"{result.state}: {schedule.name} on the cluster {site.cluster_name}, {runs}\n{cause}".strip())
-    links = _format_links(urls, "Open the run" if has_driver_page else "Open the schedule")
-    return {
-        "text": f"```\n{summary}\n```\n{links}",
+    label = "Open the run" if has_driver_page else "Open the schedule"
+    links = _format_links(urls, label)
+    headline = f"{main.state}: {schedule.name} on the cluster {site.cluster_name}, {_describe_times(schedule, main)}"
+    summary = _to_plain_text("\n".join([headline, *_describe_other_failures(schedule, main), cause]).strip())
+    summary = _shorten(summary, MAX_TEXT - _utf16_length(_format_text("", links)))
+    message: dict[str, Json] = {
+        "text": _format_text(summary, links),
         # Slack would turn the URLs and host names in `text` into links, even in a code block.
         "blocks": [
             {"type": "section", "text": {"type": "plain_text", "text": summary, "emoji": False}},
             {"type": "section", "text": {"type": "mrkdwn", "text": links, "verbatim": True}},
         ],
-        "run": {
-            "cluster": site.cluster_name,
-            "schedule": schedule.name,
-            "scheduled_time": time,
-            "first_missed_time": first_missed_time,
-            "state": result.state,
-            "driver_id": result.driver_id,
-            "manual": result.manual,
-            "cause": cause,
-            "urls": urls,
+        "run": {"cluster": site.cluster_name, "schedule": schedule.name, **_result_to_json(schedule, main), "cause": cause, "urls": urls},
+        "runs": [_result_to_json(schedule, result) for result in schedule.outbox],
+        "unlisted": schedule.unlisted_failures or 0,
+    }
+    # Slack and Mattermost give the same two fields other meanings.
+    if urlsplit(url).path.endswith(TEAMS_PATH_SUFFIX):
+        message |= {"type": "message", "attachments": [_build_adaptive_card(summary, label, urls[0])]}
+    return message
+
+
+def _result_to_json(schedule: Schedule, result: Result) -> dict[str, Json]:
+    return {
+        "scheduled_time": cron.format_time(schedule.time_zone, result.scheduled_s),
+        "first_missed_time": None if result.first_s is None else cron.format_time(schedule.time_zone, result.first_s),
+        "state": result.state,
+        "driver_id": result.driver_id,
+        "manual": result.manual,
+    }
+
+
+def _describe_times(schedule: Schedule, result: Result) -> str:
+    time = cron.format_time(schedule.time_zone, result.scheduled_s)
+    if result.first_s is not None:
+        return f"runs from {cron.format_time(schedule.time_zone, result.first_s)} to {time}"
+    return f"{'manual run' if result.manual else 'run'} for {time}"
+
+
+def _describe_other_failures(schedule: Schedule, main: Result) -> list[str]:
+    others = [result for result in schedule.outbox if result != main]
+    lines = [f"Also {result.state}: {_describe_times(schedule, result)}" for result in others[-LISTED_FAILURES:]]
+    remaining = len(others) - len(lines) + (schedule.unlisted_failures or 0)
+    if remaining:
+        lines.append(f"Earlier failures: {remaining}. See `sparkd schedule show {schedule.name}`.")
+    return lines
+
+
+def _build_adaptive_card(summary: str, label: str, url: str) -> Json:
+    """Return an attachment for Teams. Unlike a TextBlock, a TextRun does not interpret Markdown."""
+    lines = [{"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": line}]} for line in summary.splitlines() if line]
+    return {
+        "contentType": "application/vnd.microsoft.card.adaptive",
+        "contentUrl": None,
+        "content": {
+            "type": "AdaptiveCard",
+            "version": "1.2",
+            "body": lines,
+            "actions": [{"type": "Action.OpenUrl", "title": label, "url": url}],
         },
     }
+
+
+def _format_text(summary: str, links: str) -> str:
+    return f"```\n{summary}\n```\n{links}"
+
+
+def _utf16_length(text: str) -> int:
+    return len(text.encode("utf-16-le", "replace")) // 2
+
+
+def _shorten(text: str, utf16_length: int) -> str:
+    if _utf16_length(text) <= utf16_length:
+        return text
+    return text.encode("utf-16-le", "replace")[: 2 * (utf16_length - 1)].decode("utf-16-le", "ignore") + "…"
 
 
 def _to_plain_text(text: str) -> str:

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import date, datetime, timedelta
+from datetime import date, timedelta
 from difflib import get_close_matches
 from functools import lru_cache
 
 from ..core.values import Json
+from . import cron
 
 #: This field of a submission makes a master of 0.7.0 reject the job. That master would pass an offset or a format as plain text.
 FORMATS_FIELD = "date_formats"
 FORMATS_USAGE = "a placeholder's offset or format"
+HOURS_USAGE = "a placeholder's offset in hours"
 
-_PLACEHOLDER = re.compile(r"\{scheduled_(?P<kind>date|time)(?P<days>[+-][0-9]{1,3})?(?::(?P<format>[ -z]{1,100}))?\}")
+_PLACEHOLDER = re.compile(r"\{scheduled_(?P<kind>date|time)(?:(?P<offset>[+-][0-9]{1,3})(?P<hours>h)?)?(?::(?P<format>[ -z]{1,100}))?\}")
 #: Matches a name in braces, with the start of a shell variable or of a template. A JSON key has quotes, so it never matches.
 _CANDIDATE = re.compile(r"[${]?\{[\s$]{0,9}(?P<name>[A-Za-z][\w.-]{0,40}(?: (?i:date|time))?)(?:(?!\$\{)[^{}]){0,110}\}{0,2}")
 _DIRECTIVE = re.compile(r"%-?(.?)", re.DOTALL)
@@ -44,7 +46,10 @@ def _resembles_placeholder(name: str) -> bool:
 def _placeholder_syntax_error(candidate: re.Match[str]) -> str:
     placeholder = _PLACEHOLDER.match(candidate[0])
     if placeholder is None:
-        return "is unknown; use {scheduled_date}, {scheduled_time}, or a form such as {scheduled_date-1:%Y%m%d} for the previous day"
+        return (
+            "is unknown; use {scheduled_date}, {scheduled_time}, a form such as {scheduled_date-1:%Y%m%d} for the previous day, "
+            "or {scheduled_time-1h} for the previous hour"
+        )
     return _date_format_error(placeholder)
 
 
@@ -63,6 +68,11 @@ def contains_placeholder(text: str) -> bool:
     return _PLACEHOLDER.search(text) is not None
 
 
+def has_offset_in_hours(arguments: Iterable[str]) -> bool:
+    """Return whether a placeholder has an offset in hours, which a master of 0.8.0 would pass as plain text."""
+    return any(placeholder["hours"] for argument in arguments for placeholder in _PLACEHOLDER.finditer(argument))
+
+
 def submission_arguments(submission: Mapping[str, Json]) -> list[str]:
     """Return the texts of a submission that may have placeholders."""
     return [str(argument) for field in ("argv", "arguments") for argument in submission.get(field, ())]
@@ -71,7 +81,7 @@ def submission_arguments(submission: Mapping[str, Json]) -> list[str]:
 def sync_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
     """Return a submission that has FORMATS_FIELD if, and only if, a placeholder in its arguments has an offset or a format."""
     arguments = " ".join(submission_arguments(submission))
-    has_formats = any(match["days"] or match["format"] for match in _PLACEHOLDER.finditer(arguments))
+    has_formats = any(match["offset"] or match["format"] for match in _PLACEHOLDER.finditer(arguments))
     return {**submission, FORMATS_FIELD: True} if has_formats else without_date_formats_flag(submission)
 
 
@@ -80,13 +90,27 @@ def without_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]
     return {name: value for name, value in submission.items() if name != FORMATS_FIELD}
 
 
-def fill_placeholders(arguments: Iterable[str], day: date, moment: datetime) -> tuple[str, ...]:
-    """Return the arguments of the run for a date and a time. An offset counts calendar days, and keeps the time of day."""
+def fill_placeholders(arguments: Iterable[str], expression: str, zone: str, scheduled_s: int) -> tuple[str, ...]:
+    """Return the arguments of the run for a scheduled time. Raises CronError."""
 
     def format_placeholder_value(placeholder: re.Match[str]) -> str:
         if _date_format_error(placeholder):  # Stored by 0.7.0: the leader accepted any format, and passed it as text.
             return placeholder[0]
-        value = (day if placeholder["kind"] == "date" else moment) + timedelta(days=int(placeholder["days"] or 0))
+        day, unix_s = _apply_offset(placeholder, expression, zone, scheduled_s)
+        value = day if placeholder["kind"] == "date" else cron.to_local_time(zone, unix_s)
         return value.strftime(placeholder["format"]) if placeholder["format"] else value.isoformat()
 
     return tuple(_PLACEHOLDER.sub(format_placeholder_value, argument) for argument in arguments)
+
+
+def _apply_offset(placeholder: re.Match[str], expression: str, zone: str, scheduled_s: int) -> tuple[date, int]:
+    """Return a placeholder's date and time. Hours are elapsed time. Days are calendar days, and keep the expression's time of day."""
+    offset = int(placeholder["offset"] or 0)
+    nominal = cron.to_nominal_time(expression, zone, scheduled_s)
+    if offset == 0:
+        return nominal.date(), scheduled_s
+    if placeholder["hours"]:
+        unix_s = scheduled_s + 3600 * offset
+        return cron.to_local_time(zone, unix_s).date(), unix_s
+    shifted = nominal + timedelta(days=offset)
+    return shifted.date(), cron.resolve_local_time_s(zone, shifted)

@@ -7,7 +7,6 @@ otherwise a scheduled time. A new time of day therefore does not hide the earlie
 from __future__ import annotations
 
 import json
-import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
@@ -17,7 +16,7 @@ from ..core.schedule_records import Result, Schedule, SkippedRuns
 from ..core.states import DriverState
 from ..core.values import DriverDescription
 from ..core.writes import has_unrecorded_spark_attempt
-from . import cron, placeholders
+from . import cron, ledger, placeholders
 
 #: The values of Result.wrote. UNRECORDED counts as a write until a run succeeds without one. MAYBE always counts, but only for its date.
 NO = "no"
@@ -72,10 +71,12 @@ def assess_date(schedule: Schedule, unix_s: int) -> str:
     results = _select_results_of_date(schedule, unix_s)
     if results:
         return _strongest(*(_assess_result(schedule, result) for result in results))
+    if ledger.find_state(schedule, unix_s) in (ledger.MISSED, ledger.SKIPPED):
+        return NO
     if _is_in_dropped_range(schedule, unix_s):
         return UNRECORDED
     # A restore from a backup loses runs without a trace, so a gap in the history does not prove that its date has never run.
-    is_gap = _first_occurrence_s(schedule) <= unix_s <= schedule.cursor_s
+    is_gap = schedule.first_deployment_s <= unix_s <= schedule.cursor_s
     return UNRECORDED if is_gap and _may_have_written(schedule) else NO
 
 
@@ -101,7 +102,8 @@ def _strongest(*values: str) -> str:
 
 def _date_key(schedule: Schedule, unix_s: int) -> int:
     """Return a number that is equal for the times of one date, and that grows with the date."""
-    return cron.period_number(schedule.cron, schedule.time_zone, unix_s)
+    first_s, _ = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
+    return first_s
 
 
 def _range_includes_date(schedule: Schedule, first_s: int, last_s: int, unix_s: int) -> bool:
@@ -120,19 +122,6 @@ def _is_in_dropped_range(schedule: Schedule, unix_s: int) -> bool:
     return any(_range_includes_date(schedule, first_s, last_s, unix_s) for first_s, last_s in schedule.writes.dropped_s)
 
 
-def _has_occurrence_result(schedule: Schedule) -> bool:
-    """Return whether an occurrence has ever started or been missed. The history always keeps the result of the newest one."""
-    return any(not result.manual for result in schedule.results)
-
-
-def _first_occurrence_s(schedule: Schedule) -> float:
-    """Return the time of the first occurrence, or else a time before it."""
-    if not _has_occurrence_result(schedule):
-        return math.inf
-    first_deployment_s = schedule.series // 1000
-    return schedule.writes.first_occurrence_s or first_deployment_s
-
-
 def _may_have_written(schedule: Schedule) -> bool:
     """Return whether any run has written, or has no record of its writes."""
     if schedule.writes.has_written or schedule.writes.dropped_s:
@@ -141,13 +130,6 @@ def _may_have_written(schedule: Schedule) -> bool:
 
 
 # Recording the writes
-
-
-def record_first_occurrence(schedule: Schedule, scheduled_s: int) -> Schedule:
-    """Remember the time of an occurrence that the history is about to get, if it is the schedule's first."""
-    if _has_occurrence_result(schedule):
-        return schedule
-    return replace(schedule, writes=replace(schedule.writes, first_occurrence_s=scheduled_s))
 
 
 def assess_ended_run(schedule: Schedule, result: Result, cluster: Cluster) -> str:
@@ -241,7 +223,7 @@ def skip_written_queued_runs(schedule: Schedule, now_ms: int) -> Schedule:
         times_s = tuple(sorted(set(backfill.times_s) - set(written)))
         if times_s:
             remaining.append(replace(backfill, times_s=times_s, repeats_writes=bool(backfill.repeats_writes)))
-    return replace(schedule, backfills=tuple(remaining))
+    return schedule.with_shorter_queue(remaining)
 
 
 def record_skipped_runs(schedule: Schedule, request: str, times: Sequence[int], now_ms: int) -> Schedule:
@@ -266,11 +248,11 @@ def describe_rejection(schedule: Schedule, written: Sequence[int], requested_cou
     sentences = ["No run was started or queued."]
     known = [unix_s for unix_s in written if assess_date(schedule, unix_s) == YES]
     if known:
-        sentences.append(f"An earlier run for {_format_dates(schedule, known)} began a write that another run would repeat.")
+        sentences.append(f"An earlier run for {format_times(schedule, known)} began a write that another run would repeat.")
     assumed = sorted(set(written) - set(known))
     if assumed:
         sentences.append(
-            f"An earlier run for {_format_dates(schedule, assumed)} may have begun a write that another run would repeat, "
+            f"An earlier run for {format_times(schedule, assumed)} may have begun a write that another run would repeat, "
             "because the history has no complete record of the writes for that time."
         )
     target = schedule.writes.target
@@ -283,7 +265,8 @@ def describe_rejection(schedule: Schedule, written: Sequence[int], requested_cou
     return " ".join(sentences)
 
 
-def _format_dates(schedule: Schedule, times: Sequence[int]) -> str:
+def format_times(schedule: Schedule, times: Sequence[int]) -> str:
+    """Return a list of times for a message, which abbreviates a long list."""
     texts = [cron.to_local_time(schedule.time_zone, unix_s).isoformat() for unix_s in times]
     if len(texts) <= LISTED_DATES:
         return ", ".join(texts)

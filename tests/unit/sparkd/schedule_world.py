@@ -22,11 +22,12 @@ from sparkd.coordination.zookeeper import bootstrap
 from sparkd.core import events
 from sparkd.core.features import BACKFILLS, FETCH, USERS, WORKER_FEATURES
 from sparkd.core.ownership import Role, User
+from sparkd.core.schedule_records import WriteHistory
 from sparkd.core.user_tokens import derive_user_signing_key
 from sparkd.core.values import Policy, ProcessReport, WorkerInfo
 from sparkd.http import schedule_routes
 from sparkd.http.security.auth import sign
-from sparkd.master import schedule_runner
+from sparkd.master import notifications, schedule_runner
 from sparkd.master.daemon import Master
 from sparkd.settings import RecoverySettings, UploadSettings
 
@@ -72,7 +73,7 @@ class World:
         self._thread.start()
         monkeypatch.setattr(schedule_runner, "CHECK_S", 10**6)
         monkeypatch.setattr(schedule_runner, "seconds_since_boot", lambda: self.now_s)
-        for module in (schedule_runner, schedule_routes):
+        for module in (schedule_runner, schedule_routes, notifications):
             monkeypatch.setattr(module, "unix_time_ms", lambda: int(1000 * self.now_s))
 
     def close(self):
@@ -190,6 +191,17 @@ class World:
                 report = ProcessReport(driver.process_ref, state, 1, 1024, seq=self._sequence, exit_code=int(state != "FINISHED"))
                 self.post_event(events.ProcessChanged(self.worker.id, report))
 
+    def run_until_idle(self, clock, day=1, state="FINISHED"):
+        """Set the clock, and end each due and queued run with a state."""
+        self.at(clock, day)
+        while self.leader.cluster().drivers:
+            self.finish(state)
+            self.at(clock, day)
+
+    def dates(self):
+        """Return the date that each run of JOB has got, in order of the starts."""
+        return [driver.description.argv[1] for driver in self.drivers()]
+
     # Clients
 
     def client(self, user=None):
@@ -208,6 +220,14 @@ class World:
 
     def history(self):
         return [(run["scheduled_time"], run["state"]) for run in reversed(self.status()["runs"])]
+
+    def ledger(self):
+        """Return the first day, the last day and the state of each range. Day 1 is 2027-01-01."""
+
+        def day_of(time):
+            return (datetime.fromisoformat(time).date() - FIRST_DAY.date()).days + 1
+
+        return [(day_of(times["first_time"]), day_of(times["last_time"]), times["state"]) for times in self.status()["ledger"]]
 
     def problems(self, name="nightly"):
         """Return whether each problem also fails plain `sparkd check`, by code."""
@@ -232,6 +252,22 @@ class World:
 
     def backup(self):
         return Backup(self.ensemble.mark.cluster_id, 1, int(1000 * self.now_s), False, "ZOOKEEPER", dict(self.ensemble.records))
+
+    def rewrite_as_release_0_8(self, name="nightly"):
+        """Remove the fields that a leader of 0.8.0 drops from a schedule's record."""
+        schedule = self.leader.cluster().schedules[name]
+        older = replace(
+            schedule,
+            results=tuple(replace(result, wrote="") for result in schedule.results),
+            backfills=tuple(replace(backfill, repeats_writes=None) for backfill in schedule.backfills),
+            writes=WriteHistory(),
+            ledger=(),
+            moved_cursor_s=None,
+            requests=(),
+            removed_runs=None,
+            unlisted_failures=None,
+        )
+        self.post_event(events.ChangeSchedule(name, older))
 
     def stored_text(self):
         return json.dumps([records.decode(raw, *key).record for key, raw in self.ensemble.records.items()])

@@ -23,14 +23,15 @@ WEB = _build_route_set(
         /logs /logs/ /logs/part /logs/raw /logs/download
         /json /json/ /json/{field} /json/{field}/ /json/lookup/drivers /json/clusterutilization /json/clusterutilization/""",
     POST="""/app/kill /app/kill/ /driver/kill /driver/kill/ /proxy/{id}/{path}
-        /schedule/{name}/run /schedule/{name}/pause /schedule/{name}/resume""",
+        /schedule/{name}/run /schedule/{name}/pause /schedule/{name}/resume /schedule/{name}/cancel /schedule/{name}/dismiss""",
 )
 REST = _build_route_set("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") | _build_route_set(
     "/sparkd/v1/",
     GET="""jobs drivers drivers/{id} drivers/{id}/files applications workers explain/{id} logs/{id} progress uploads defaults leader state
         schedules schedules/{name}""",
     POST="""drivers dry-run drivers/{id}/kill applications/{id}/kill
-        schedules/{name}/pause schedules/{name}/resume schedules/{name}/runs schedules/{name}/cancel""",
+        schedules/{name}/pause schedules/{name}/resume schedules/{name}/runs schedules/{name}/cancel
+        schedules/{name}/dismiss schedules/{name}/test-notification""",
     PUT="uploads/{digest} schedules/{name}",
     DELETE="schedules/{name}",
 )

@@ -20,7 +20,7 @@ from . import formatting as ui_format
 from . import schedule_views
 from .failure_causes import CAUSE_LENGTH, Cause, FailureCauses
 
-#: A failure is listed for this long, unless it makes a schedule unhealthy.
+#: A failed job is listed for this long. A schedule's failure is listed until it is repaired or dismissed.
 RECENT_MS = 24 * 3600 * 1000
 #: The list has this many rows of each kind, so that one kind cannot push the other kinds off the first screen.
 ROWS_PER_KIND = 4
@@ -62,9 +62,9 @@ def group_jobs_needing_attention(
     cluster: Cluster, jobs: JobList, schedules: Sequence[Status], causes: FailureCauses, now_ms: int
 ) -> Steps[list[Group]]:
     """Return the groups of schedules and jobs that have rows."""
-    troubled = [status for status in schedules if schedule_needs_attention(status, now_ms)]
+    troubled = [status for status in schedules if schedule_needs_attention(status)]
     troubled.sort(key=lambda status: schedule_views.scheduled_time_ms(status.failures[-1]) if status.failures else now_ms, reverse=True)
-    schedule_items = [_build_schedule_item(cluster, status, causes, now_ms) for status in troubled[:ROWS_PER_KIND]]
+    schedule_items = [_build_schedule_item(cluster, status, causes) for status in troubled[:ROWS_PER_KIND]]
     yield
     failed = yield from _group_recent_failures(cluster, jobs.completed, now_ms)
     failed_items = [_build_failed_job_item(same_name, causes) for same_name in failed[:ROWS_PER_KIND]]
@@ -84,29 +84,26 @@ def _build_item_group(items: Sequence[Item], count: int, more_text: str, more_li
 # Schedules
 
 
-def schedule_needs_attention(status: Status, now_ms: int) -> bool:
-    """Return whether a schedule has a problem other than its pause, or a recent failure that no run has repaired."""
-    return any(problem.code != "schedule_paused" for problem in status.problems) or _find_failed_run_to_report(status, now_ms) is not None
+def schedule_needs_attention(status: Status) -> bool:
+    """Return whether a schedule has a problem other than its pause, or a failure that is neither repaired nor dismissed."""
+    return bool(status.failures) or any(problem.code != "schedule_paused" for problem in status.problems)
 
 
-def _find_failed_run_to_report(status: Status, now_ms: int) -> Run | None:
-    if status.current_failure:
-        return status.current_failure
-    return next(
-        (run for run in reversed(status.failures) if now_ms - (run.ended_ms or schedule_views.scheduled_time_ms(run)) < RECENT_MS), None
-    )
-
-
-def _build_schedule_item(cluster: Cluster, status: Status, causes: FailureCauses, now_ms: int) -> Item:
+def _build_schedule_item(cluster: Cluster, status: Status, causes: FailureCauses) -> Item:
     link = f"schedule/?{urlencode({'name': status.name})}"
     problems = [problem for problem in status.problems if problem.code not in ("schedule_paused", *schedule_views.FAILURE_CODES)]
     problem_text = ui_format.truncate_with_ellipsis("; ".join(problem.message for problem in problems), CAUSE_LENGTH)
-    run = _find_failed_run_to_report(status, now_ms)
-    if run is None:
+    if not status.failures or status.state == "BLOCKED":
         label = "BLOCKED" if status.state == "BLOCKED" else "LATE" if problems[0].code == "schedule_late" else "PROBLEM"
         return Item("schedule", status.name, status.name, link, label, Cause(problem_text))
-    others = f"The history has {len(status.failures)} unrepaired failures." if len(status.failures) > 1 else ""
-    note = f"{ui_format.format_as_sentence(problem_text)} {others}".strip()
+    run = status.current_failure or status.failures[-1]
+    sentences = [ui_format.format_as_sentence(problem_text)]
+    if run.being_repeated:
+        sentences.append("A repetition is queued or running.")
+    schedule = cluster.schedules.get(status.name)  # The schedule may have been deleted since its status was built.
+    if schedule and (len(status.failures) > 1 or run.first_missed_time):
+        sentences.append(f"There is no successful run for {schedule_views.describe_failure_count(schedule, status)}.")
+    note = " ".join(filter(None, sentences))
     run_link = _driver_link(run.driver_id) if cluster.find_driver(run.driver_id) else ""
     cause = schedule_views.find_run_failure_cause(cluster, run, causes)
     return Item("schedule", status.name, status.name, link, run.state, cause, run.ended_ms or 0, run, run_link, note)

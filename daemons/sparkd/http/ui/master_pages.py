@@ -25,7 +25,7 @@ from ...core.effects import Answer
 from ...core.entities import Application, Driver
 from ...core.ownership import is_owner_or_admin, may_kill_or_pause_work, may_open_history_server
 from ...core.states import MasterStatus
-from ...errors import NotAlive, NotDurable, interrupted_request_advice
+from ...errors import NotAlive, NotDurable, ScheduleError, interrupted_request_advice
 from ...schedules.status import Status
 from ...shared.secret_keys import redact_settings
 from ...util.clock import unix_time_ms
@@ -61,7 +61,7 @@ from .rendering import (
     redirect_to_trailing_slash,
     resolve_own_host_names,
 )
-from .schedule_forms import Form, ScheduleForms, schedule_page_path
+from .schedule_forms import ERROR_HEADINGS, Form, ScheduleForms, schedule_page_path
 from .stderr_cache import StderrCache
 from .timeline import build_timeline
 from .worker_pages import add_worker_routes
@@ -103,7 +103,7 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
     schedule_form = partial(ui.handle_form_if_allowed, ScheduleForms(daemon, ui.render_message_page).handle_form, schedule_page_path)
-    for action in ("run", "pause", "resume"):
+    for action in ERROR_HEADINGS:
         app.router.add_post(f"/schedule/{{name}}/{action}", schedule_form)
     MasterLogs(daemon, ui.pages).add_routes(app, ui.render_uncached_page)
     add_live_updates_route(app, partial(build_master_status_event, daemon), daemon.wait_for_change)
@@ -348,7 +348,7 @@ class MasterPages:
         others: list[Status] = []
         for status in statuses:
             if not (wanted or filters) or schedule_views.matches_search_and_filters(cluster, status, wanted, filters):
-                (troubled if attention.schedule_needs_attention(status, now_ms) else others).append(status)
+                (troubled if attention.schedule_needs_attention(status) else others).append(status)
             yield
         page = _select_table_page(request, troubled + others, ui_views.JOB_ROWS, "schedules")
         lists_masters = self.daemon.settings.recovery.mode in ("ZOOKEEPER", "FILESYSTEM")
@@ -381,6 +381,7 @@ class MasterPages:
                     request, HTTPStatus.NOT_FOUND, "No such schedule", f"No schedule has the name {name[:100]!r}."
                 )
             schedule = self.daemon.schedules.status(name)
+            ledger = self.daemon.schedules.describe_ledger(name)
         except NotAlive:
             return self.render_message_page(
                 request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader."
@@ -389,10 +390,25 @@ class MasterPages:
             "schedule": schedule,
             "submission": visible_settings(cluster.schedules[name], request),
             "history": schedule_views.build_run_history(cluster, schedule, self.causes, unix_time_ms()),
+            "ledger": ledger,
             "failure_codes": schedule_views.FAILURE_CODES,
-            "may_operate": self.pages.settings.kill_enabled and may_kill_or_pause_work(request_identity(request), schedule.owner),
+            "may_operate": self._may_operate_schedule(request, schedule.owner),
         }
         return (yield from self._render_template_steps(request, "schedule.html.j2", values))
+
+    def _may_operate_schedule(self, request: web.Request, owner: str) -> bool:
+        return self.pages.settings.kill_enabled and may_kill_or_pause_work(request_identity(request), owner)
+
+    def _find_repeat_form(self, request: web.Request, cluster: Cluster, driver: Driver) -> schedule_views.RunForm | None:
+        """Return the form that repeats a schedule's failed run, if the client may use it."""
+        run = find_driver_schedule_and_time(cluster, driver)
+        schedule = cluster.schedules.get(run.schedule) if run else None
+        if schedule is None or not self._may_operate_schedule(request, schedule.owner):
+            return None
+        try:
+            return schedule_views.find_repeat_form(schedule, self.daemon.schedules.status(schedule.name), driver.id)
+        except (NotAlive, ScheduleError):
+            return None
 
     def _render_job_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
         whole, cluster = self.daemon.cluster(), scope.visible_cluster(self.daemon, request)
@@ -457,6 +473,7 @@ class MasterPages:
             "cause_is_known": driver.timed_out or bool(self._failure_causes(cluster, driver, applications)),
             "attempts": attempt_rows(driver),
             "run": find_driver_schedule_and_time(cluster, driver),
+            "repeat": self._find_repeat_form(request, cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }

@@ -1,4 +1,4 @@
-"""The forms of a schedule's page: POST /schedule/NAME/run, pause and resume. They share their actions with the REST API."""
+"""The forms of a schedule's page: POST /schedule/NAME/ACTION. They share their actions with the REST API."""
 
 from __future__ import annotations
 
@@ -12,6 +12,15 @@ from ...errors import ScheduleError
 from ...schedules import backfills
 from ..interfaces import MasterInterface
 from ..schedule_routes import ScheduleActions, hash_request_id
+
+#: The heading of each action's error page.
+ERROR_HEADINGS = {
+    "run": "Cannot run the schedule",
+    "pause": "Cannot pause the schedule",
+    "resume": "Cannot resume the schedule",
+    "cancel": "Cannot cancel the queued runs",
+    "dismiss": "Cannot dismiss the failure",
+}
 
 Form = Mapping[str, Sequence[str]]
 #: Returns a page with a status, a heading and a text.
@@ -38,22 +47,33 @@ class ScheduleForms:
         """Apply the action in the path, and redirect to the schedule's page unless there is an error or a warning."""
         action = request.path.rpartition("/")[2]
         try:
-            warning = await self._run_pause_or_resume_schedule(request, action, form)
+            warning = await self._apply_action(request, action, form)
         except ScheduleError as error:
-            return self._message(request, HTTPStatus(error.status), f"Cannot {action} the schedule", str(error))
+            return self._message(request, HTTPStatus(error.status), ERROR_HEADINGS[action], str(error))
         if warning:
             return self._message(request, HTTPStatus.OK, "Accepted with a warning", warning)
         raise web.HTTPSeeOther(f"../{_schedule_query_string(request)}")
 
-    async def _run_pause_or_resume_schedule(self, request: web.Request, action: str, form: Form) -> str:
+    async def _apply_action(self, request: web.Request, action: str, form: Form) -> str:
         """Apply an action, and return its warning or ""."""
         if action == "pause":
             await self._actions.pause(request)
             return ""
         if action == "resume":
             return (await self._actions.resume(request, rewind=False)).warning
-        time, request_id = (form.get(field, [""])[0] for field in ("for", "request_id"))
-        if not time or not request_id:
-            raise ScheduleError(400, "The form needs the fields for and request_id. No action was taken.")
-        runs = backfills.Request(hash_request_id(request_id), time, failed=".." in time, queue=True)
+        if action == "cancel":
+            await self._actions.cancel_queued_runs(request, _require_field(form, "request"))
+            return ""
+        time = _require_field(form, "for")
+        if action == "dismiss":
+            await self._actions.dismiss_failures(request, time)
+            return ""
+        runs = backfills.Request(hash_request_id(_require_field(form, "request_id")), time, failed=".." in time, queue=True)
         return (await self._actions.request_runs(request, runs)).warning
+
+
+def _require_field(form: Form, field: str) -> str:
+    value = form.get(field, [""])[0]
+    if not value:
+        raise ScheduleError(400, f"The form needs the field {field}. No action was taken.")
+    return value

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import statistics
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import islice
 
 from ...core.cluster import Cluster
+from ...core.schedule_records import Schedule, Span
 from ...core.states import DriverState
 from ...core.submitter import parse_submitter_name
-from ...schedules import backfills
-from ...schedules.history import MISSED
-from ...schedules.status import Run, Status, format_time_in_schedule_zone
+from ...schedules import backfills, cron, ledger
+from ...schedules.ledger import MISSED
+from ...schedules.status import Run, Status
 from .. import search, views
 from . import formatting as ui_format
 from .failure_causes import Cause, FailureCauses, describe_recorded_cause
@@ -27,6 +30,8 @@ FETCHED_CAUSES = 5
 AXIS_LABELS = 6
 #: The height of the shortest bar, in percent. A run that failed at once must stay visible.
 MIN_BAR_PERCENT = 4.0
+#: The pages count this many unrepaired times, because counting a year of minutes would block the leader.
+COUNTED_TIMES = 100
 
 
 def scheduled_time_ms(run: Run) -> int:
@@ -40,6 +45,24 @@ def latest_run(status: Status) -> Run | None:
     if latest is not None and latest.state == DriverState.FINISHED and status.current_failure:
         return status.current_failure
     return latest
+
+
+def describe_failure_count(schedule: Schedule, status: Status) -> str:
+    """Return the number of times that need attention, such as "1 time" or "more than 100 times"."""
+    count = 0
+    for failure in status.failures:
+        count += 1 if failure.first_missed_time is None else _count_times_in_range(schedule, failure, COUNTED_TIMES + 1 - count)
+        if count > COUNTED_TIMES:
+            return f"more than {COUNTED_TIMES} times"
+    return "1 time" if count == 1 else f"{count} times"
+
+
+def _count_times_in_range(schedule: Schedule, failure: Run, limit: int) -> int:
+    first_s = int(datetime.fromisoformat(failure.first_missed_time or failure.scheduled_time).timestamp())
+    span = Span(first_s, scheduled_time_ms(failure) // 1000, failure.state)
+    with contextlib.suppress(cron.CronError):
+        return len(list(islice(ledger.iterate_times(schedule, span), limit)))
+    return 2  # The schedule is blocked, and only the ends of the range are known.
 
 
 def matches_search_and_filters(cluster: Cluster, status: Status, wanted: str, filters: Filters) -> bool:
@@ -62,6 +85,8 @@ def find_run_failure_cause(cluster: Cluster, run: Run, causes: FailureCauses | N
     """Return why a run did not succeed. Without `causes`, the result has no exception."""
     if run.state == MISSED:
         return Cause("No run started in time, for example because the previous run was still active or there was no leader.")
+    if run.state == ledger.UNKNOWN and not run.driver_id:
+        return Cause("A run may have started without a record, for example before a restore. Check the output before you repeat it.")
     driver = cluster.find_driver(run.driver_id)
     if driver is None:
         return Cause("The driver is no longer in the cluster's history.")
@@ -74,21 +99,36 @@ def find_run_failure_cause(cluster: Cluster, run: Run, causes: FailureCauses | N
 
 @dataclass(frozen=True, slots=True)
 class RunForm:
-    """The fields of a form that starts the run of one time, or the missed runs of a range FIRST..LAST."""
+    """The fields of a form that starts the run of one time, or the failed runs of a range FIRST..LAST."""
 
     time: str
     request_id: str
+    has_succeeded: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class RunRow:
-    """A run on its schedule's page. An active run's duration is the time since its submission."""
+    """A run on its schedule's page. An active run's duration is the time since its submission.
+
+    resolution: "repaired" or "dismissed" if the run did not succeed, but its time needs no attention.
+    """
 
     run: Run
     has_page: bool
     active: bool
     duration_ms: int | None
     cause: Cause | None
+    resolution: str
+
+
+@dataclass(frozen=True, slots=True)
+class FailureRow:
+    """A time or a range that needs attention. `period` is the value of --for, and `repeat` is None if no run can be requested now."""
+
+    run: Run
+    has_page: bool
+    cause: Cause
+    period: str
     repeat: RunForm | None
 
 
@@ -105,8 +145,8 @@ class Bar:
 class History:
     """The runs of a schedule, in the order of their starts, and their bars in the order of their scheduled times. Both are newest first.
 
-    scale_ms: the duration at the top of the chart. failure: the run that makes the schedule unhealthy.
-    run_now: None while the newest occurrence already has an active or a queued run.
+    scale_ms: the duration at the top of the chart. succeeded, ended: the numbers of times, so that a repaired time counts once.
+    failures: newest first. run_now: None while the newest occurrence already has an active or a queued run.
     """
 
     rows: Sequence[RunRow]
@@ -115,47 +155,94 @@ class History:
     median_ms: int | None
     succeeded: int
     ended: int
-    failure: RunRow | None
+    failures: Sequence[FailureRow]
+    failure_count: str
     run_now: RunForm | None
 
 
 def build_run_history(cluster: Cluster, status: Status, causes: FailureCauses, now_ms: int) -> History:
-    """Return the runs, the chart and the forms of a schedule's page."""
+    """Return the runs, the failures, the chart and the forms of a schedule's page."""
     schedule = cluster.schedules[status.name]
-    pending = {run.scheduled_time for run in status.runs if run.driver_id in cluster.drivers} | {status.due_time}
-    pending.update(format_time_in_schedule_zone(schedule, unix_s) for backfill in schedule.backfills for unix_s in backfill.times_s)
+    fetched = [run.driver_id for run in status.runs if run.state == DriverState.FAILED][:FETCHED_CAUSES]
 
-    def build_manual_run_form(first_time: str | None, time: str) -> RunForm | None:
-        if status.state == "BLOCKED" or time in pending:
-            return None
-        return RunForm(f"{first_time}..{time}" if first_time else time, _stable_run_request_id(status, time))
+    def find_cause(run: Run) -> Cause:
+        return find_run_failure_cause(cluster, run, causes if run.driver_id in fetched else None)
 
-    fetched = [run for run in status.runs if run.state == DriverState.FAILED][:FETCHED_CAUSES]
+    newest_ended = {run.scheduled_time: run for run in reversed(status.runs) if run.driver_id not in cluster.drivers}
     rows = []
     for run in status.runs:
         active = cluster.drivers.get(run.driver_id)
-        has_cause = active is None and run.state != DriverState.FINISHED
+        has_failed = active is None and run.state != DriverState.FINISHED
         rows.append(
             RunRow(
                 run,
                 has_page=cluster.find_driver(run.driver_id) is not None,
                 active=active is not None,
                 duration_ms=max(0, now_ms - active.submitted_ms) if active else run.duration_ms,
-                cause=find_run_failure_cause(cluster, run, causes if run in fetched else None) if has_cause else None,
-                repeat=build_manual_run_form(run.first_missed_time, run.scheduled_time) if run in status.failures else None,
+                cause=find_cause(run) if has_failed else None,
+                resolution=_describe_resolution(schedule, run, newest_ended[run.scheduled_time]) if has_failed else "",
             )
         )
-    run_now = None
-    if not status.reason:  # The schedule is neither blocked nor waiting for the start of a run.
-        (newest_s,) = backfills.select_run_times(schedule, backfills.Request(id=""), now_ms // 1000)
-        run_now = build_manual_run_form(None, format_time_in_schedule_zone(schedule, newest_s))
+    failures = [
+        FailureRow(
+            run,
+            has_page=cluster.find_driver(run.driver_id) is not None,
+            cause=find_cause(run),
+            period=_format_period(run),
+            repeat=_build_repeat_form(schedule, status, run),
+        )
+        for run in reversed(status.failures)
+    ]
     scale_ms = _round_up_chart_scale(max((row.duration_ms or 0 for row in rows), default=0))
-    successes = [run for run in status.runs if run.state == DriverState.FINISHED]
-    durations = [run.duration_ms for run in successes if run.duration_ms is not None]
-    median_ms = int(statistics.median(durations)) if durations else None
-    failure = next((row for row in rows if row.run == status.current_failure), None)
-    ended = sum(not row.active for row in rows)
-    return History(rows, _build_chart_bars(rows, scale_ms), scale_ms, median_ms, len(successes), ended, failure, run_now)
+    durations = [run.duration_ms for run in status.runs if run.state == DriverState.FINISHED and run.duration_ms is not None]
+    return History(
+        rows,
+        _build_chart_bars(rows, scale_ms),
+        scale_ms,
+        median_ms=int(statistics.median(durations)) if durations else None,
+        succeeded=sum(run.state == DriverState.FINISHED for run in newest_ended.values()),
+        ended=sum(_count_times_in_range(schedule, run, COUNTED_TIMES) for run in newest_ended.values()),
+        failures=failures,
+        failure_count=describe_failure_count(schedule, status),
+        run_now=_build_run_now_form(cluster, status, now_ms),
+    )
+
+
+def _describe_resolution(schedule: Schedule, failed: Run, newest: Run) -> str:
+    """Return why a failed run needs no attention, or "". `newest` is the newest ended run of the same time."""
+    state = ledger.find_state(schedule, scheduled_time_ms(failed) // 1000)
+    if ledger.FINISHED in (newest.state, state):
+        return "repaired"
+    return "dismissed" if state == ledger.DISMISSED else ""
+
+
+def _format_period(failure: Run) -> str:
+    return f"{failure.first_missed_time}..{failure.scheduled_time}" if failure.first_missed_time else failure.scheduled_time
+
+
+def find_repeat_form(schedule: Schedule, status: Status, driver_id: str) -> RunForm | None:
+    """Return the form that repeats a driver's run, or None if that run's time needs no repair."""
+    return next((_build_repeat_form(schedule, status, run) for run in status.failures if run.driver_id == driver_id), None)
+
+
+def _build_repeat_form(schedule: Schedule, status: Status, failure: Run) -> RunForm | None:
+    if status.state == "BLOCKED" or failure.being_repeated:
+        return None
+    period = _format_period(failure)
+    return RunForm(period, _stable_run_request_id(schedule, status, period))
+
+
+def _build_run_now_form(cluster: Cluster, status: Status, now_ms: int) -> RunForm | None:
+    if status.reason or status.due_time:  # The schedule is blocked, or waits for the start of a run.
+        return None
+    schedule = cluster.schedules[status.name]
+    (newest_s,) = backfills.select_run_times(schedule, backfills.Request(id=""), now_ms // 1000)
+    time = cron.format_time(schedule.time_zone, newest_s)
+    runs = [run for run in status.runs if run.scheduled_time == time]
+    if any(run.driver_id in cluster.drivers for run in runs) or any(newest_s in backfill.times_s for backfill in schedule.backfills):
+        return None
+    has_succeeded = bool(runs) and runs[0].state == DriverState.FINISHED
+    return RunForm(time, _stable_run_request_id(schedule, status, time), has_succeeded)
 
 
 def _round_up_chart_scale(longest_ms: int) -> int:
@@ -164,13 +251,14 @@ def _round_up_chart_scale(longest_ms: int) -> int:
     return 2 * unit_ms * math.ceil(longest_ms / (2 * unit_ms))
 
 
-def _stable_run_request_id(status: Status, time: str) -> str:
-    """Return an id that changes only with a deployment or with the next run for this time.
+def _stable_run_request_id(schedule: Schedule, status: Status, period: str) -> str:
+    """Return an id that changes only with a deployment, with an accepted request, or with the next run for this time.
 
     A double click, a reload and a colleague's click on the same button then send one request, which the leader runs once.
     """
-    previous = next((run.driver_id for run in status.runs if run.scheduled_time == time), "")
-    return f"web {status.deployed_ms} {time} {previous}"
+    last_request = schedule.requests[-1][0] if schedule.requests else ""
+    last_driver = next((run.driver_id for run in status.runs if run.scheduled_time == period), "")
+    return f"web {status.deployed_ms} {period} {last_request} {last_driver}"
 
 
 def _build_chart_bars(rows: Sequence[RunRow], scale_ms: int) -> list[Bar]:

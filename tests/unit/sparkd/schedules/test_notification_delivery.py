@@ -15,6 +15,8 @@ from webhooks import SECRET, Webhook, write_urls
 from sparkd.client import Refused
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.features import BACKFILLS, MASTER_FEATURES
+from sparkd.core.scheduling.queues import QUEUE_PROPERTY
+from sparkd.core.values import Policy, Queue
 from sparkd.http import api
 from sparkd.master import notifications
 from sparkd.util import tls
@@ -66,7 +68,7 @@ def send(world, wait=True):
 
 
 def reported(hook):
-    return [(message["run"]["scheduled_time"], message["run"]["state"]) for message in hook.accepted]
+    return [(run["scheduled_time"], run["state"]) for message in hook.accepted for run in message["runs"]]
 
 
 def problem(world):
@@ -86,7 +88,7 @@ def test_failed_missed_and_killed_runs_are_reported_once(world, hook):
     world.client().kill(manual)
     world.finish("KILLED")
     world.at("03:00", day=3)
-    assert [send(world) for _ in range(4)] == [1, 1, 1, 0]
+    assert [send(world) for _ in range(2)] == [1, 0]
     assert reported(hook) == [(time_of("02:00"), "FAILED"), (time_of("02:00", 2), "MISSED"), (time_of("02:00"), "KILLED")]
     killed = hook.accepted[-1]["run"]
     assert killed["manual"] and killed["cause"].startswith("killed by ")
@@ -106,9 +108,9 @@ def test_a_backfill_reports_its_failure_but_not_the_missed_range_again(world, ho
     world.at("03:00", day=4)
     world.finish("FAILED")
     world.at("04:00", day=4)
-    assert [send(world) for _ in range(3)] == [1, 1, 0]
+    assert [send(world) for _ in range(2)] == [1, 0]
     assert reported(hook) == [(time_of("02:00", 3), "MISSED"), (time_of("02:00", 2), "FAILED")]
-    assert hook.accepted[1]["run"]["cause"] == "wrong: (redacted)"
+    assert hook.accepted[0]["run"]["cause"] == "wrong: (redacted)"
 
 
 def test_a_failure_is_retried_with_backoff_through_a_deployment_and_a_failover(world, hook):
@@ -120,7 +122,7 @@ def test_a_failure_is_retried_with_backoff_through_a_deployment_and_a_failover(w
         attempts.append(send(world))
         world.now_s += 1
     assert attempts == [1, 0, 1, 0, 0, 0, 1, 0]
-    assert problem(world) == "the leader cannot deliver 1 notification(s) of the schedule nightly to team (HTTP 500)"
+    assert problem(world) == "the leader cannot deliver the notification of the schedule nightly to team (HTTP 500)"
     assert world.problems()["schedule_notify_failed"] is False
     deploy(world)
     world.fail_over()
@@ -160,16 +162,94 @@ def test_a_new_time_zone_does_not_report_a_failure_again(world, hook):
     assert send(world) == 0
 
 
-def test_a_rejected_message_does_not_block_the_next_message(world, hook):
+def test_a_rejected_message_does_not_delay_another_schedule(world, hook):
     deploy(world)
     fail(world)
-    fail(world, day=2)
     hook.status = 400
-    send(world)
+    for _ in range(9):
+        world.now_s += 300
+        send(world)
     hook.status = 200
-    world.now_s += 2
+    deploy(world, "payroll")
+    world.client().run_schedule("payroll", "id")
+    world.finish("FAILED")
+    world.check_schedules()
     send(world)
-    assert reported(hook) == [(time_of("02:00", 2), "FAILED")]
+    assert [message["run"]["schedule"] for message in hook.accepted] == ["payroll"]
+    assert "HTTP 400" in problem(world) and "schedule_notify_failed" not in world.problems("payroll")
+
+
+def test_a_schedule_that_keeps_failing_does_not_delay_another_schedule(world, hook):
+    for name in ("load", "payroll"):
+        deploy(world, name)
+    world.client().run_schedule("load", "id", "2026-11-01..2026-11-30", queue=True)
+    world.client().run_schedule("payroll", "id")
+    for _ in range(3):
+        world.check_schedules()
+        world.finish("FAILED")
+        world.check_schedules()
+        send(world)
+    assert [(message["run"]["schedule"], len(message["runs"])) for message in hook.accepted] == [("load", 1), ("payroll", 1), ("load", 2)]
+
+
+@pytest.mark.parametrize("obstacle", ["removed queue", "exclusive name"])
+def test_each_night_that_cannot_start_is_posted_when_the_next_is_due(world, hook, obstacle):
+    world.policy = Policy(queues=(Queue("default"), Queue("etl")))
+    world.fail_over()
+    world.client().put_schedule("nightly", NIGHTLY, JOB | {"properties": {QUEUE_PROPERTY: "etl"}}, notify="team")
+    if obstacle == "removed queue":
+        world.policy = Policy(queues=(Queue("default"),))
+        world.fail_over()
+        cause = "etl"
+    else:
+        cause = world.client().submit({"kind": "command", "argv": ["hangs"], "exclusive": "nightly"}, "request")
+    for day in range(1, 6):
+        assert world.at("02:00", day) == []
+        send(world)
+    assert reported(hook) == [(time_of("02:00", day), "MISSED") for day in range(1, 5)]
+    assert cause in hook.accepted[-1]["run"]["cause"]
+
+
+def test_a_frequent_schedule_reports_its_first_miss_at_once_and_then_once_an_hour(world, hook):
+    world.client().put_schedule("nightly", "*/10 * * * *", JOB, notify="team")
+    world.client().submit({"kind": "command", "argv": ["hangs"], "exclusive": "nightly"}, "request")
+    for minutes in range(70, 161, 10):
+        world.at(f"{minutes // 60:02}:{minutes % 60:02}")
+        send(world)
+    world.finish()
+    world.check_schedules()
+    send(world)
+    ranges = [(message["run"]["first_missed_time"], message["run"]["scheduled_time"]) for message in hook.accepted]
+    assert ranges == [(None, time_of("01:10")), (time_of("01:20"), time_of("02:10")), (time_of("02:20"), time_of("02:30"))]
+
+
+def test_a_failure_is_posted_only_after_it_is_stored(world, hook, monkeypatch):
+    async def lose_leadership():
+        return False
+
+    deploy(world)
+    fail(world)
+    with monkeypatch.context() as patch:
+        patch.setattr(world.leader, "wait_until_stored", lose_leadership)
+        assert send(world) == 1 and hook.requests == []
+    assert send(world) == 1 and len(hook.requests) == 1
+
+
+def test_the_test_message_reports_whether_the_server_accepts_it(world, hook, capsys):
+    command = ("schedule", "test-notification", "nightly")
+    deploy(world, notify="")
+    assert world.sparkd(*command) == 1 and "--notify NAME" in capsys.readouterr().err
+    deploy(world)
+    hook.status = 404
+    assert world.sparkd(*command) == 1
+    error = capsys.readouterr().err
+    assert "HTTP 404" in error and SECRET not in error
+    hook.status = 200
+    world.now_s += notifications.TEST_INTERVAL_S
+    assert [world.sparkd(*command) for _ in range(2)] == [0, 0]
+    (message,) = hook.accepted
+    assert message["run"]["state"] == "TEST" and "No run has failed" in message["text"]
+    assert world.status()["healthy"] and send(world) == 0
 
 
 @pytest.mark.parametrize("status", [301, 302, 303, 307, 308])

@@ -9,8 +9,8 @@ from sparkd.core.entities import Driver
 from sparkd.core.schedule_records import Result, Schedule
 from sparkd.core.states import DriverState
 from sparkd.core.values import DriverDescription
-from sparkd.schedules import notifications
-from sparkd.schedules.notifications import MAX_CAUSE, MAX_OUTBOX, Site
+from sparkd.schedules import notifications, outbox
+from sparkd.schedules.notifications import MAX_CAUSE, Site
 from sparkd.util.stderr_excerpt import last_exception
 
 NIGHTLY = Schedule("nightly", "0 2 * * *", "Europe/Berlin", {}, notify="team")
@@ -19,18 +19,45 @@ TONIGHT_S = 1798765200
 FAILED = Result(TONIGHT_S, "FAILED", "driver-1")
 
 
-def test_each_result_that_did_not_finish_enters_the_outbox_once():
-    states = ("FINISHED", "", "FAILED", "ERROR", "KILLED", "UNKNOWN", "MISSED")
-    stored = replace(NIGHTLY, results=(FAILED, Result(TONIGHT_S, "", "driver-2")))
-    results = (FAILED, *(Result(TONIGHT_S, state, f"driver-{number}") for number, state in enumerate(states) if number != 1))
-    filled = notifications.add_failures_to_outbox(stored, replace(stored, results=(*results, Result(TONIGHT_S, "", "driver-9"))))
-    assert [(result.driver_id, result.state) for result in filled.outbox] == [(f"driver-{n}", states[n]) for n in range(2, 7)]
-    assert notifications.add_failures_to_outbox(filled, replace(filled, results=results)).outbox == filled.outbox
+def build(*entries, cause="", has_driver_page=True, site=SITE, url="https://chat.invalid/hooks/x"):
+    schedule = NIGHTLY
+    for entry in entries:
+        schedule = outbox.add_failure(schedule, entry)
+    return notifications.build_message(schedule, cause, has_driver_page, site, url)
 
 
-def test_a_full_outbox_drops_its_oldest_entry():
-    stored = replace(NIGHTLY, outbox=tuple(Result(number, "MISSED") for number in range(MAX_OUTBOX)))
-    assert notifications.add_failures_to_outbox(stored, replace(stored, results=(FAILED,))).outbox == (*stored.outbox[1:], FAILED)
+def test_one_message_covers_all_failures_and_counts_those_that_the_outbox_has_dropped():
+    failures = [Result(TONIGHT_S + 86400 * day, "FAILED", f"driver-{day}") for day in range(92)]
+    message = build(*failures, Result(TONIGHT_S + 86400 * 92, "MISSED"), cause="KeyError")
+    assert (message["run"]["driver_id"], message["run"]["cause"]) == ("driver-91", "KeyError")
+    assert (len(message["runs"]), message["unlisted"]) == (outbox.MAX_OUTBOX, 93 - outbox.MAX_OUTBOX)
+    assert message["text"].count("\nAlso ") == 5 and "Earlier failures: 87." in message["text"]
+
+
+def test_a_delivery_keeps_the_failures_that_were_added_meanwhile():
+    delivered = replace(NIGHTLY, outbox=(FAILED,), unlisted_failures=3)
+    later = replace(FAILED, driver_id="driver-2")
+    remaining = outbox.remove_delivered(replace(delivered, outbox=(FAILED, later), unlisted_failures=5), delivered)
+    assert (remaining.outbox, remaining.unlisted_failures) == ((later,), 2)
+
+
+@pytest.mark.parametrize("character", ["x", "\N{FIRE}"])
+def test_the_longest_text_fits_into_a_discord_message(character):
+    site = Site("c" * 64, [f"https://spark-master-{number}.analytics.example.org:8080" for number in range(5)])
+    message = build(*[FAILED] * 40, cause=character * MAX_CAUSE, site=site)
+    assert 1990 <= len(message["text"].encode("utf-16-le")) // 2 <= 2000
+    assert message["text"].endswith("|standby 4>)") and message["run"]["cause"] == character * MAX_CAUSE
+
+
+def test_only_a_teams_workflow_gets_an_adaptive_card():
+    url = "https://teams.invalid/powerautomate/automations/direct/workflows/1/triggers/manual/paths/invoke?api-version=1&sig=x"
+    message = build(FAILED, cause="[a](https://evil.invalid)", url=url)
+    (attachment,) = message["attachments"]
+    card = attachment["content"]
+    assert (message["type"], attachment["contentType"]) == ("message", "application/vnd.microsoft.card.adaptive")
+    assert card["type"] == "AdaptiveCard" and card["actions"][0]["url"] == message["run"]["urls"][0]
+    assert card["body"][-1] == {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": "[a](https://evil.invalid)"}]}
+    assert build(FAILED).keys() == message.keys() - {"type", "attachments"}
 
 
 @pytest.mark.parametrize(
@@ -38,20 +65,20 @@ def test_a_full_outbox_drops_its_oldest_entry():
     [
         ("30", 30),
         (" 2.5 ", 2.5),
-        ("1", 2),
+        ("1", 1),
         ("9" * 400, 3600),
         ("Thu, 01 Jan 1970 00:02:00 GMT", 20),
         ("Thu Jan  1 00:02:00 1970", 20),
-        ("Thu, 01 Jan 1970 00:00:00 GMT", 2),
-        ("Thu, 01 Jan 99999999999999999999 00:00:00 GMT", 2),
-        ("-5", 2),
-        ("nan", 2),
-        ("", 2),
+        ("Thu, 01 Jan 1970 00:00:00 GMT", 0),
+        ("Thu, 01 Jan 99999999999999999999 00:00:00 GMT", 0),
+        ("-5", 0),
+        ("nan", 0),
+        ("", 0),
     ],
     ids=lambda value: str(value)[:30],
 )
 def test_retry_after_extends_the_delay_up_to_an_hour(header, delay_s):
-    assert notifications.retry_delay_s(1, notifications.parse_retry_after_s(header, now_s=100)) == delay_s
+    assert notifications.parse_retry_after_s(header, now_s=100) == delay_s
 
 
 def test_the_delay_doubles_up_to_five_minutes():
@@ -95,7 +122,7 @@ def test_the_last_exception_is_complete_and_has_its_root_cause():
 
 def test_users_text_stays_inside_a_code_block_and_a_plain_text_section():
     cause = "```\n@channel <!here> <@U123> <https://evil.invalid|click> [a](https://evil.invalid) *b* \x1b[31m\r```"
-    message = notifications.build_message(NIGHTLY, FAILED, cause, True, SITE)
+    message = build(FAILED, cause=cause)
     before, quoted, links = message["text"].split("```")
     assert before == "" and "@channel" in quoted and not re.search("[<>`\x1b\r]", quoted)
     page = "/driver/?driverId=driver-1"
@@ -109,7 +136,7 @@ def test_users_text_stays_inside_a_code_block_and_a_plain_text_section():
 
 def test_missed_runs_link_to_the_schedule():
     missed = Result(TONIGHT_S, "MISSED", first_s=TONIGHT_S - 86400)
-    assert notifications.build_message(NIGHTLY, missed, "", False, Site("prod", ["https://spark"]))["text"] == (
+    assert build(missed, has_driver_page=False, site=Site("prod", ["https://spark"]))["text"] == (
         "```\nMISSED: nightly on the cluster prod, runs from 2026-12-31T02:00:00+01:00 to 2027-01-01T02:00:00+01:00\n```\n"
         "<https://spark/schedule/?name=nightly|Open the schedule>"
     )

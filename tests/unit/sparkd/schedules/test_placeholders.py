@@ -1,7 +1,7 @@
 """The dates in a scheduled job's arguments."""
 
 from dataclasses import replace
-from datetime import date
+from datetime import datetime
 
 import pytest
 from hypothesis import given
@@ -10,10 +10,10 @@ from schedule_world import JOB
 
 from sparkd.core import events
 from sparkd.http.descriptions import BadDescription, parse_description
-from sparkd.schedules import cron, placeholders
+from sparkd.schedules import placeholders
 
-DAY = date(2027, 3, 29)  # The day after the clocks went forward.
-MOMENT = cron.to_local_time("Europe/Berlin", 1806274800)
+#: The occurrence on the day after the clocks went forward.
+OCCURRENCE = ("0 1 * * *", "Europe/Berlin", 1806274800)
 
 
 @pytest.mark.parametrize(
@@ -32,7 +32,25 @@ MOMENT = cron.to_local_time("Europe/Berlin", 1806274800)
 )
 def test_a_placeholder_is_filled(argument, expected):
     assert placeholders.find_placeholder_error([argument]) == ""
-    assert placeholders.fill_placeholders([argument], DAY, MOMENT) == (expected,)
+    assert placeholders.fill_placeholders([argument], *OCCURRENCE) == (expected,)
+
+
+@pytest.mark.parametrize(
+    ("expression", "time", "argument", "expected"),
+    [
+        ("5 * * * *", "2026-10-25T02:05:00+01:00", "{scheduled_time}", "2026-10-25T02:05:00+01:00"),
+        ("5 * * * *", "2026-10-25T02:05:00+01:00", "{scheduled_time+0}", "2026-10-25T02:05:00+01:00"),
+        ("5 * * * *", "2026-10-25T02:05:00+01:00", "{scheduled_time-1h}", "2026-10-25T02:05:00+02:00"),
+        ("0 * * * *", "2026-03-29T03:00:00+02:00", "{scheduled_time-1h}", "2026-03-29T01:00:00+01:00"),
+        ("0 * * * *", "2026-03-01T00:00:00+01:00", "{scheduled_date-1h}/{scheduled_time-1h:%H}", "2026-02-28/23"),
+        ("30 2 * * *", "2026-03-29T03:00:00+02:00", "{scheduled_time-1}", "2026-03-28T02:30:00+01:00"),
+        ("30 2 * * *", "2026-03-30T02:30:00+02:00", "{scheduled_time-1}", "2026-03-29T03:00:00+02:00"),
+    ],
+)
+def test_a_placeholder_names_the_right_instant_when_the_clocks_change(expression, time, argument, expected):
+    assert placeholders.find_placeholder_error([argument]) == ""
+    unix_s = int(datetime.fromisoformat(time).timestamp())
+    assert placeholders.fill_placeholders([argument], expression, "Europe/Berlin", unix_s) == (expected,)
 
 
 @pytest.mark.parametrize(
@@ -40,7 +58,7 @@ def test_a_placeholder_is_filled(argument, expected):
 )
 def test_other_braces_stay_text(argument):
     assert placeholders.find_placeholder_error([argument]) == ""
-    assert placeholders.fill_placeholders([argument], DAY, MOMENT) == (argument,)
+    assert placeholders.fill_placeholders([argument], *OCCURRENCE) == (argument,)
 
 
 @pytest.mark.parametrize(
@@ -61,7 +79,7 @@ def test_a_near_miss_is_rejected(argument):
 def test_no_accepted_argument_keeps_the_start_of_a_placeholder(parts):
     argument = "".join(parts)
     if not placeholders.find_placeholder_error([argument]):
-        assert "{scheduled_date" not in placeholders.fill_placeholders([argument], DAY, MOMENT)[0]
+        assert "{scheduled_date" not in placeholders.fill_placeholders([argument], *OCCURRENCE)[0]
 
 
 def test_a_master_that_knows_no_formats_rejects_the_stored_job(world):

@@ -6,9 +6,9 @@ import pytest
 from schedule_world import JOB, time_of
 
 from sparkd.client import Refused
-from sparkd.core.schedule_records import Peak, Result, Schedule, SkippedRuns, WriteHistory
+from sparkd.core.schedule_records import Peak, Result, Schedule, SkippedRuns, Span, WriteHistory
 from sparkd.core.values import Policy
-from sparkd.schedules import history, limits, notifications, written_dates
+from sparkd.schedules import backfills, history, ledger, limits, outbox, written_dates
 
 MIB = 1 << 20
 LARGE = ["true", "x" * 60_000]
@@ -77,14 +77,43 @@ def test_the_largest_results_and_write_history_fit_into_the_reserve():
     writes = WriteHistory(
         has_written=True,
         target="x" * (written_dates.MAX_TARGET_BYTES + 3),
-        first_occurrence_s=time_s,
         dropped_s=((time_s, time_s),) * written_dates.MAX_DROPPED_RANGES,
         skipped=(SkippedRuns(request, 1000, time_s, time_s, time_ms),) * written_dates.MAX_SKIPPED_REQUESTS,
     )
     empty = Schedule("nightly", "0 2 * * *", "UTC", JOB, time_s, time_ms, deployed_ms=time_ms, last_success_ms=time_ms, notify="team")
-    full = notifications.add_failures_to_outbox(empty, replace(empty, results=(result,) * history.MAX_RESULTS, writes=writes))
-    assert len(full.outbox) == notifications.MAX_OUTBOX
+    full = replace(
+        empty,
+        results=(result,) * history.MAX_RESULTS,
+        writes=writes,
+        ledger=(Span(time_s, time_s, ledger.DISMISSED),) * ledger.MAX_SPANS,
+        requests=((request, "f" * 8),) * backfills.MAX_REQUESTS,
+        moved_cursor_s=time_s,
+        forgotten_s=time_s,
+        removed_runs=10**6,
+    )
+    for _ in range(outbox.MAX_OUTBOX + 1):
+        full = outbox.add_failure(full, result)
+    assert len(full.outbox) == outbox.MAX_OUTBOX
     assert limits.record_size_bytes(full) <= limits.reserved_state_store_bytes(full)
+
+
+@pytest.mark.extra
+def test_ten_years_of_hourly_runs_with_every_tenth_failing_fit_into_the_reserve():
+    start_s, hours = 1_798_761_600, 10 * 8766
+    schedule = Schedule("hourly", "0 * * * *", "Europe/Berlin", JOB, start_s, 1000 * start_s, notify="team")
+    reserved = limits.reserved_state_store_bytes(schedule)
+    for hour in range(1, hours + 1):
+        time_s = start_s + 3600 * hour
+        state = "FINISHED" if hour % 10 else "FAILED"
+        run = Result(time_s, state, f"driver-20270109115253-{hour:04}", ended_ms=1000 * time_s, duration_ms=60_000, wrote="yes")
+        schedule = history.record_outcome(replace(schedule, cursor_s=time_s, results=(*schedule.results, run)), run)
+        if hour % 1000 == 0:
+            assert limits.record_size_bytes(schedule) <= reserved
+    failed_hours = [(span.last_s - start_s) // 3600 for span in ledger.select_failures(schedule)]
+    assert len(failed_hours) >= ledger.MAX_SPANS - ledger.RECENT_SPANS
+    assert failed_hours == list(range(failed_hours[0], hours + 1, 10))
+    assert schedule.forgotten_s == start_s + 3600 * (failed_hours[0] - 10)
+    assert len(schedule.outbox) + schedule.unlisted_failures == hours // 10
 
 
 def test_the_default_store_fits_the_largest_schedules():

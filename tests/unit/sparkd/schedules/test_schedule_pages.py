@@ -14,6 +14,8 @@ from ui_reading import row
 
 from sparkd.core import events
 from sparkd.http.ui import master_pages
+from sparkd.http.ui.schedule_forms import ERROR_HEADINGS
+from sparkd.schedules import history
 
 PAGE = "/schedule/?name=nightly"
 
@@ -32,10 +34,14 @@ def night(world, day, state="FINISHED"):
     world.at("02:01", day)
 
 
-def forms(world):
+def text_of_page(world):
+    return html.unescape(re.sub(r"<[^>]*>", "", world.read_page(PAGE)))
+
+
+def forms(world, path=PAGE):
     """Return the fields of each form that starts a run, by its button's label."""
     pattern = r'name="for" value="([^"]+)"><input type="hidden" name="request_id" value="([^"]+)">\s*<button aria-label="([^"]+)"'
-    found = re.findall(pattern, html.unescape(world.read_page(PAGE)))
+    found = re.findall(pattern, html.unescape(world.read_page(path)))
     return {label: {"for": time, "request_id": request_id} for time, request_id, label in found}
 
 
@@ -77,15 +83,77 @@ def test_the_pages_and_the_check_name_the_same_failure(world):
     assert time_of("02:00") in world.status()["notes"][0]
 
 
-def test_a_missed_run_stays_listed_for_a_day_after_a_later_success(world):
-    world.deploy("0 * * * *")
-    world.at("03:00")
-    world.finish()
+@pytest.mark.parametrize("state", ["FAILED", "MISSED"])
+def test_a_night_needs_attention_until_it_is_dismissed(world, state):
+    world.deploy()
+    if state == "FAILED":
+        night(world, 1, "FAILED")
+    for day in range(2, 40):
+        night(world, day)
     assert world.status()["healthy"]
-    assert row(world.read_page("/"), "attention-schedule-nightly").startswith("MISSED nightly scheduled for 2027-01-01 02:00")
-    world.client().pause_schedule("nightly")
-    world.at("02:01", day=2)
+    assert row(world.read_page("/"), "attention-schedule-nightly").startswith(f"{state} nightly scheduled for 2027-01-01 02:00")
+    assert f'aria-label="Dismiss for {time_of("02:00")}"' in world.read_page(PAGE)
+    assert post(world, "dismiss", {"for": time_of("02:00")}).status == 303
     assert "No schedule, job or host needs attention" in world.read_page("/")
+
+
+def test_missed_nights_are_listed_as_a_range_and_counted(world):
+    world.deploy()
+    night(world, 6)
+    markup = world.read_page("/")
+    period = "2027-01-01 02:00 +00:00 to 2027-01-05 02:00 +00:00"
+    assert period in row(markup, "attention-schedule-nightly") and "5 times" in row(markup, "attention-schedule-nightly")
+    assert period in row(markup, "schedule-nightly")
+    assert "Succeeded1 of 6" in text_of_page(world)
+
+
+def test_a_night_that_is_being_repeated_offers_no_second_run_and_then_counts_as_repaired(world):
+    world.deploy()
+    night(world, 1, "FAILED")
+    failed_run_page = f"/driver/?driverId={world.drivers()[0].id}"
+    (form,) = forms(world, failed_run_page).values()
+    assert post(world, "run", form).status == 303
+    assert "A repetition is queued or running" in text_of_page(world) and "sparkd schedule run" not in text_of_page(world)
+    assert "A repetition is queued or running" in row(world.read_page("/"), "attention-schedule-nightly")
+    assert forms(world) == forms(world, failed_run_page) == {}
+    world.run_until_idle("03:00")
+    markup = world.read_page(PAGE)
+    assert (
+        "Succeeded1 of 1" in text_of_page(world)
+        and '<li class="run-failed"' not in markup
+        and re.search(r"FAILED, [^\"]*, repaired", markup)
+    )
+    assert "This time has already succeeded." in markup and forms(world, failed_run_page) == {}
+
+
+def test_run_now_starts_a_run_after_the_history_has_dropped_the_previous_one(world, monkeypatch):
+    monkeypatch.setattr(history, "MAX_RESULTS", 1)
+    world.deploy()
+    for number in range(2):
+        (form,) = forms(world).values()
+        assert post(world, "run", form).status == 303
+        world.client().run_schedule("nightly", f"backfill {number}", "2026-12-01..2026-12-03", queue=True)
+        world.run_until_idle("01:00")
+    assert world.dates().count("2026-12-31") == 2
+
+
+def test_repeat_queues_the_remaining_nights_after_a_cancellation(world):
+    def repeat_range():
+        (fields,) = [fields for label, fields in forms(world).items() if ".." in label]
+        assert post(world, "run", fields).status == 303
+
+    world.deploy()
+    night(world, 5)
+    for expected_count in (4, 4, 3):
+        repeat_range()
+        (backfill,) = world.status()["backfills"]
+        assert backfill["queued"] == expected_count
+        if len(world.leader.cluster().schedules["nightly"].requests) == 2:
+            world.at("03:00", 5)
+            assert "Backfill: 1 of 4 runs started" in row(world.read_page("/"), "schedule-nightly")
+        assert f'name="request" value="{backfill["request"]}"' in world.read_page(PAGE)
+        assert post(world, "cancel", {"request": backfill["request"]}).status == 303
+        world.run_until_idle("04:00", 5)
 
 
 def test_a_blocked_schedule_is_listed_and_offers_no_run(world):
@@ -93,7 +161,7 @@ def test_a_blocked_schedule_is_listed_and_offers_no_run(world):
     night(world, 1)
     world.restore(world.backup(), outdated=True)
     assert re.match("BLOCKED nightly .* was restored", row(world.read_page("/"), "attention-schedule-nightly"))
-    assert forms(world) == {} and 'action="nightly/resume"' in world.read_page(PAGE)
+    assert forms(world) == {} and 'action="../schedule/nightly/resume"' in world.read_page(PAGE)
 
 
 def test_schedules_precede_the_completed_jobs_and_follow_the_filters(world):
@@ -187,7 +255,7 @@ def test_an_incomplete_form_starts_nothing(world, fields):
 def test_another_site_changes_nothing(world, headers):
     world.deploy()
     before = world.leader.cluster().schedules["nightly"]
-    for action in ("run", "pause", "resume"):
+    for action in ERROR_HEADINGS:
         assert post(world, action, {"for": "2026-12-31", "request_id": "1"}, headers).status == 403
     assert world.leader.cluster().schedules["nightly"] == before and world.drivers() == []
 

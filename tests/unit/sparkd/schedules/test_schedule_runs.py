@@ -13,7 +13,7 @@ from sparkd.core.features import MASTER_FEATURES, SCHEDULES
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.values import Policy, Queue
 from sparkd.master import schedule_runner
-from sparkd.schedules import history
+from sparkd.schedules import history, rules
 
 TONIGHT = time_of("02:00")
 SCHEDULE_KEY = ("meta", "schedule-nightly")
@@ -219,10 +219,9 @@ def test_a_new_schedule_starts_no_past_occurrence(world):
 
 def test_an_edit_starts_no_past_occurrence(world):
     world.deploy()
-    world.at("02:00")
-    world.finish()
+    world.run_until_idle("02:00")
     world.set_clock("14:00")
-    world.deploy("0 5 * * *")
+    world.deploy("0 5,6 * * *")
     assert world.at("04:59", day=2) == [TONIGHT]
     assert world.at("05:00", day=2) == [TONIGHT, time_of("05:00", 2)]
 
@@ -244,7 +243,7 @@ def test_an_edit_records_a_waiting_occurrence_as_missed(world):
     world.client().submit(JOB | {"exclusive": "nightly"}, "rerun")
     world.at("02:05")
     assert world.deploy()["due_time"] == TONIGHT
-    assert world.deploy("0 5 * * *")["omitted_time"] == TONIGHT
+    assert world.deploy("0 5,6 * * *")["omitted_time"] == TONIGHT
     assert world.history() == [(TONIGHT, "MISSED")] and world.problems() == {"schedule_missed": False}
 
 
@@ -301,7 +300,7 @@ def test_resuming_starts_no_omitted_occurrence_but_prints_its_command(world, cap
     world.client().pause_schedule("nightly")
     assert world.at("03:00") == [] and world.problems() == {"schedule_paused": False}
     assert world.sparkd("schedule", "resume", "nightly") == 0
-    command = capsys.readouterr().out.split("run: sparkd ")[1].split()
+    command = capsys.readouterr().out.split("run:\n  sparkd ")[1].split()
     assert world.at("03:00:01") == []
     assert world.sparkd(*command) == 0
     assert world.history() == [(TONIGHT, "RUNNING")]
@@ -388,7 +387,7 @@ def test_a_clock_that_was_a_year_ahead_blocks_the_schedule_until_it_is_rewound(w
     assert world.problems() == {"schedule_blocked": True}
     assert "--rewind" in rejection(lambda: world.client().resume_schedule("nightly"), 409)
     assert world.sparkd("schedule", "resume", "nightly", "--rewind") == 0
-    assert world.problems() == {}
+    assert world.problems() == {"schedule_missed": False} and world.ledger() == [(1, 2, "MISSED"), (366, 366, "FINISHED")]
     assert world.at("02:00", day=3) == [wrong, time_of("02:00", 3)]
     world.finish()
     assert world.at("02:00", day=366) == [wrong, time_of("02:00", 3), wrong]
@@ -411,11 +410,31 @@ def test_a_repeated_request_reports_the_time_that_its_driver_got(world):
     world.deploy("*/5 * * * *")
     world.client().pause_schedule("nightly")
     world.set_clock("01:09")
-    with world.losing_schedule_writes():
-        world.client().run_schedule("nightly", "id")
+    world.client().run_schedule("nightly", "id")
+    world.fail_over()
     world.set_clock("01:11")
     assert world.client().run_schedule("nightly", "id")["scheduled_time"] == time_of("01:05")
     assert [time for time, _ in world.history()] == [time_of("01:05")] and len(world.drivers()) == 1
+
+
+def test_the_next_leader_finds_a_single_run_whose_start_was_not_recorded(world, monkeypatch):
+    world.deploy()
+    with monkeypatch.context() as patch:
+        patch.setattr(rules, "_record_started_backfill_runs", lambda schedule, _: schedule)
+        world.client().run_schedule("nightly", "id", "2026-12-31")
+        world.fail_over()
+    world.finish("FAILED")
+    world.at("01:00")
+    assert world.ledger() == [(0, 0, "FAILED")] and len(world.drivers()) == 1
+
+
+def test_a_frequent_schedule_gets_a_shared_exclusive_name_although_it_keeps_missing(world):
+    world.deploy("* * * * *", "frequent", exclusive="orders")
+    world.deploy("*/5 * * * *", exclusive="orders")
+    for clock in ("01:05", "01:12", "01:19", "01:26"):
+        world.finish()
+        world.at(clock)
+    assert [driver.description.name for driver in world.drivers()] == ["frequent", "nightly"] * 2
 
 
 @pytest.mark.parametrize("names", [("frequent", "nightly"), ("nightly", "frequent")])

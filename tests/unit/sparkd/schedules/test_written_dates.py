@@ -17,7 +17,7 @@ from schedule_world import rejection, time_of
 
 from sparkd.client import Client, Refused
 from sparkd.core import codec, events
-from sparkd.core.schedule_records import Schedule, WriteHistory
+from sparkd.core.schedule_records import Schedule
 from sparkd.core.values import REPEAT_WRITES_PROPERTY, Writes
 from sparkd.schedules import history, written_dates
 
@@ -31,6 +31,7 @@ STORED_BY_0_8 = Path(__file__).resolve().parents[1] / "fixtures/stored/0.8.0/zoo
 @pytest.fixture
 def short_history(monkeypatch):
     monkeypatch.setattr(history, "RECENT_RESULTS", 3)
+    monkeypatch.setattr(history, "LAST_STARTED_RESULTS", 3)
 
 
 def request(world, time="", **options):
@@ -72,14 +73,6 @@ def needs_option(world, time):
         return True
     end(world, "KILLED")
     return False
-
-
-def forget_writes(world):
-    """Give the schedule the record that a leader of 0.8.0 stores."""
-    schedule = world.leader.cluster().schedules["nightly"]
-    results = tuple(replace(result, wrote="") for result in schedule.results)
-    backfills = tuple(replace(backfill, repeats_writes=None) for backfill in schedule.backfills)
-    world.post_event(events.ChangeSchedule("nightly", replace(schedule, results=results, backfills=backfills, writes=WriteHistory())))
 
 
 # Requests
@@ -216,13 +209,26 @@ def test_missed_early_and_future_dates_need_no_option(world):
 
 
 @pytest.mark.parametrize("writes", [APPEND, NO_WRITES, Writes(unreported=True)])
-def test_a_gap_in_the_history_counts_if_another_run_has_written(world, writes):
+def test_an_occurrence_after_a_restored_backup_counts_if_another_run_has_written(world, writes):
     world.deploy()
     night(world, 1, writes=writes)
-    world.client().pause_schedule("nightly")
+    backup = world.backup()
+    night(world, 2, writes=writes)
+    world.restore(backup, outdated=True)
     world.set_clock("03:00", 2)
     world.client().resume_schedule("nightly")
     assert needs_option(world, "2027-01-02") == (writes == APPEND)
+
+
+def test_the_dates_of_a_pause_need_no_option(world, short_history):
+    world.deploy()
+    night(world, 1, writes=APPEND)
+    world.client().pause_schedule("nightly")
+    world.set_clock("03:00", 3)
+    world.client().resume_schedule("nightly")
+    for day in range(4, 12):
+        night(world, day, writes=APPEND)
+    assert [needs_option(world, f"2027-01-0{day}") for day in (1, 2, 3, 4)] == [True, False, False, True]
 
 
 def test_dropped_backfills_are_rejected_but_the_months_between_them_are_not(world, short_history):
@@ -252,7 +258,7 @@ def test_the_dates_of_0_8_count_until_a_complete_run_succeeds_without_a_write(wo
     world.deploy(**SPARK_JOB)
     for day in range(1, 6):
         night(world, day)
-    forget_writes(world)
+    world.rewrite_as_release_0_8()
     old_dates = ("2027-01-01", "2027-01-05")
     night(world, 6, "FAILED")
     request(world, "2026-12-01", arguments=["--stages", "report"])
@@ -267,7 +273,7 @@ def test_the_dates_of_0_8_count_until_a_complete_run_succeeds_without_a_write(wo
 def test_the_dates_of_0_8_keep_counting_after_any_write(world):
     world.deploy(**SPARK_JOB)
     night(world, 1)
-    forget_writes(world)
+    world.rewrite_as_release_0_8()
     night(world, 2, "FAILED", APPEND)
     night(world, 3)
     assert needs_option(world, "2027-01-01")
@@ -302,7 +308,7 @@ def test_a_backfill_of_0_8_skips_a_date_that_the_history_has_dropped(world, shor
     for day in range(1, 6):
         night(world, day)
     request(world, "2026-12-31..2027-01-01")
-    forget_writes(world)
+    world.rewrite_as_release_0_8()
     drain(world)
     assert dates(world)[5:] == ["2026-12-31"]
 
@@ -310,10 +316,10 @@ def test_a_backfill_of_0_8_skips_a_date_that_the_history_has_dropped(world, shor
 # Queued runs and occurrences
 
 
-def test_a_range_that_is_requested_twice_runs_once(world, short_history, caplog):
+def test_a_range_that_is_requested_with_other_arguments_writes_once(world, short_history, caplog):
     world.deploy()
     request(world, "2026-12-01..2026-12-06")
-    second = request(world, "2026-12-01..2026-12-07")
+    second = request(world, "2026-12-01..2026-12-07", arguments=["--verbose"])
     with caplog.at_level(logging.INFO, "sparkd.audit"):
         drain(world)
     assert dates(world) == [f"2026-12-0{day}" for day in range(1, 8)]
