@@ -281,6 +281,19 @@ bench-deploy: tools-check
 docs: tools-docs ## Build the manual in .cache/site; fail if a link is broken
 	@$(stage) "Manual-" python scripts/docs
 
+# After a change to the manual, the release gate repeats these tests instead of the stages that also run them.
+manual_tests := tests/integration/test_manual.py tests/plays/test_collection.py tests/unit/test_skipped_appends.py \
+  $(addprefix tests/unit/drills/reports/,test_report.py test_report_page.py test_results_page.py) \
+  $(addprefix tests/unit/repository/,test_commands_are_run.py test_docs.py test_former_names.py test_images.py) \
+  $(addprefix tests/unit/scripts/,test_drills_page.py test_generate.py test_make.py test_release.py test_scripts.py) \
+  $(addprefix tests/unit/scripts/,test_release_check.py test_release_gate.py test_used_files.py) \
+  $(addprefix tests/unit/,install/test_connectors.py plugins/test_options.py preflight/test_schema.py roles/test_defined_names.py)
+.PHONY: manual-tests
+manual-tests: tools-check-browser docs
+	@$(stage) "Code blocks" ruff format --check .
+	@$(stage) "Generated files" python scripts/generate --check
+	@$(stage) "Tests of the manual-" pytest -q $(call processes,python) --dist loadfile $(slowest) -m "not slow" $(manual_tests)
+
 .PHONY: screenshots
 screenshots: tools-browser
 	@$(stage) "Screenshots-" python scripts/screenshots "$$URL"

@@ -10,6 +10,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from lib.used_files import command_uses_file
+
 ROOT = Path(__file__).resolve().parents[2]
 PASSED = "passed"
 #: These variables would make a target run fewer tests, or reuse the hosts of another commit.
@@ -57,6 +59,18 @@ def require_clean_tree() -> None:
 def random_seed_for_commit(commit: str) -> int:
     """Return the first seed for random tests. Each commit gets new seeds, and a repeated run gets the same seeds."""
     return int(commit[:7], 16)
+
+
+def has_same_inputs(result: Result, commit: str) -> bool:
+    """Return whether the files that a result's command uses are identical in the result's commit and in `commit`."""
+    if not result.commit:
+        return False
+    command = ["git", "diff-tree", "-r", "-z", "--name-only", "--no-renames", result.commit, commit, "--"]
+    comparison = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
+    if comparison.returncode:  # Git may have pruned the result's commit after a rebase.
+        return False
+    changed_paths = os.fsdecode(comparison.stdout).split("\0")[:-1]
+    return not any(command_uses_file(result.arguments, path) for path in changed_paths)
 
 
 class Results:

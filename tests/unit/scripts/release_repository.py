@@ -23,6 +23,15 @@ def commit(repository, *options):
     return subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=repository, text=True)[:8]
 
 
+def commit_change(repository, path):
+    """Add a line to a file, which may be new, and return the abbreviated hash of the commit."""
+    (repository / path).parent.mkdir(parents=True, exist_ok=True)
+    with (repository / path).open("a") as file:
+        file.write("changed\n")
+    subprocess.run(["git", "add", path], cwd=repository, check=True)
+    return commit(repository, "-m", f"Change {path}")
+
+
 def run_script(script, arguments, variables):
     """Return the exit code, and the targets that printed "ran TARGET"."""
     environment = {**os.environ, "MAKEFLAGS": "", "PREVIOUS_RELEASE": "HEAD", **variables}

@@ -5,7 +5,7 @@ import re
 
 import pytest
 from project import ROOT
-from release_repository import commit, create_repository, run_script
+from release_repository import commit, commit_change, create_repository, run_script
 
 pytestmark = pytest.mark.extra  # These tests start git, make and the script several times each.
 
@@ -36,28 +36,37 @@ def test_a_run_continues_with_the_interrupted_and_failed_parts(check):
     assert check() == (0, [])
 
 
-def test_a_result_counts_only_for_its_commit_and_its_previous_release(check, tmp_path):
+def test_a_result_counts_only_for_its_files_and_its_previous_release(check, tmp_path):
     assert check("slow example-upgrade") == (0, ["slow", "example-upgrade"])
-    commit(tmp_path, "-m", "second")
+    commit_change(tmp_path, "site.yml")
     assert check("slow example-upgrade") == (0, ["slow", "example-upgrade"])
     assert check("slow example-upgrade", PREVIOUS_RELEASE="HEAD~") == (0, ["example-upgrade"])
 
 
+def test_a_change_to_the_manual_repeats_only_the_parts_that_read_the_page(check, tmp_path, capsys):
+    tested = commit_change(tmp_path, "docs/data.md")
+    assert check() == (0, ["fuzz", "slow", "interop"])
+    commit_change(tmp_path, "docs/data.md")
+    assert check() == (0, ["slow", "interop"])
+    assert f"Accepted from the commit {tested}: fuzz\n" in capsys.readouterr().out
+
+
 def test_only_named_parts_that_passed_are_accepted_from_an_ancestor(check, tmp_path, capsys):
-    ancestor = commit(tmp_path, "-m", "second")
+    ancestor = commit_change(tmp_path, "site.yml")
     assert check(FAIL="slow")[0] == 1
-    commit(tmp_path, "-m", "third")
+    commit_change(tmp_path, "site.yml")
     assert check("fuzz slow --accept fuzz,slow interop") == (0, ["slow", "interop"])
-    assert f"Accepted from the ancestor {ancestor}: fuzz\n" in capsys.readouterr().out
+    assert f"Accepted from the commit {ancestor}: fuzz\n" in capsys.readouterr().out
     assert check() == (0, ["fuzz"])
 
 
 def test_a_result_of_another_branch_or_previous_release_is_not_accepted(check, tmp_path):
     assert check("example-upgrade") == (0, ["example-upgrade"])
-    commit(tmp_path, "-m", "second")
+    commit_change(tmp_path, "site.yml")
     assert check("example-upgrade --accept example-upgrade", PREVIOUS_RELEASE="HEAD~") == (0, [])
     assert check("example-upgrade slow --accept example-upgrade") == (0, ["example-upgrade", "slow"])
-    commit(tmp_path, "--amend", "-m", "rewritten")
+    (tmp_path / "site.yml").write_text("rewritten\n")
+    commit(tmp_path, "--amend", "-am", "rewritten")
     assert check("slow --accept slow") == (0, ["slow"])
 
 
@@ -79,7 +88,7 @@ def test_a_limited_run_starts_with_the_parts_that_passed_least_recently(check, t
     assert check("fuzz slow interop --for 0s") == (0, ["fuzz"])
     assert check("fuzz slow interop --for 0s", FAIL="interop") == (1, ["interop"])
     assert check("fuzz slow interop --for 1h", FAIL="interop") == (1, ["slow", "fuzz", "interop"])
-    commit(tmp_path, "-m", "fix")
+    commit_change(tmp_path, "site.yml")
     assert check("fuzz slow interop --for 1h") == (0, ["interop", "slow", "fuzz"])
     assert check("--for 2") == (2, [])
 
@@ -94,9 +103,9 @@ def test_a_limited_run_omits_a_part_that_does_not_fit_unless_it_is_first(check, 
 def test_only_results_after_the_previous_minor_release_count_for_the_next(check, tmp_path):
     release = commit(tmp_path, "-m", "release")
     assert check("fuzz", PREVIOUS_RELEASE=release)[0] == 0
-    commit(tmp_path, "-m", "second")
+    commit_change(tmp_path, "site.yml")
     assert check("slow", PREVIOUS_RELEASE=release)[0] == 0
-    commit(tmp_path, "-m", "third")
+    commit_change(tmp_path, "site.yml")
     assert check(f"fuzz slow interop --since {release}", PREVIOUS_RELEASE=release) == (0, ["fuzz", "interop"])
     assert check("--since typo") == (2, [])
 
