@@ -118,6 +118,13 @@ def test_settings_that_defeat_a_secure_cluster_are_rejected(tmp_path: Path) -> N
         assert words in errors, output
 
 
+def test_weak_secrets_are_rejected_without_their_values(tmp_path: Path) -> None:
+    everyone = {"sparkd_zookeeper_secret": "zookeeper", "spark_web_users": {"ada": {"password": "hunter2"}}}
+    code, output = play(tmp_path, LAB, NOWHERE, everyone=everyone)
+    assert code != 0 and "2 problems in the inventory; nothing was changed." in output and "UNREACHABLE" not in output
+    assert "hunter2" not in output and "spark_zookeeper_dir" in output, output
+
+
 def test_a_retention_time_that_would_delete_all_logs_is_rejected(tmp_path: Path) -> None:
     properties = {"spark.worker.cleanup.appDataTtl": 7, "spark.history.fs.cleaner.maxAge": 604800}
     code, output = play(tmp_path, LAB, NOWHERE, everyone={"spark_history_max_age": 30, "spark_daemon_properties": properties})

@@ -68,3 +68,10 @@ def test_tls_for_zookeeper_does_not_make_a_cluster_secure(tmp_path):
 def test_other_clusters_pass(tmp_path, files, variables):
     output, has_acted = play(tmp_path, "stop.yml", files, **variables)
     assert has_acted and "cluster_secure" not in output, output
+
+
+@pytest.mark.parametrize("playbook", ["stop.yml", "backup.yml", "status.yml"])
+def test_a_weak_secret_does_not_block_a_playbook_that_operates_the_cluster(tmp_path, playbook):
+    secure_host = OPEN_HOST | {EXPIRY: '{"path": "/etc/spark-ha/access/web.pem"}'}
+    output, has_acted = play(tmp_path, playbook, secure_host, sparkd_zookeeper_secret="hunter2", spark_admin_password="hunter2")
+    assert has_acted and "in the inventory" not in output, output

@@ -4,7 +4,7 @@ all:
   vars:
     spark_recovery_mode: ZOOKEEPER
     spark_zookeeper_dir: /another
-    sparkd_zookeeper_secret: only-for-this-scenario
+    sparkd_zookeeper_secret: only-for-this-scenario-4f9c2b7e81d6a035
 
 zookeeper:
   hosts: {ha1: {}, ha2: {}, ha3: {}}

@@ -54,5 +54,9 @@ def check_host_prerequisites(needs: NeedsByHost, probes: ProbesByHost) -> Iterat
             yield Problem((host,), variable, need["code"][variable], problem, f"make {path} writable only by root, or change {variable}.")
         systemd = probe["survey"]["systemd"] if "survey" in probe else ""
         if need["users"] and systemd and version_tuple(systemd) < version_tuple(PROTECT_PROC_SYSTEMD):
-            problem = "With this version, jobs can see the command lines of other users' processes."
-            yield Problem((host,), "systemd", systemd, problem, f"use systemd {PROTECT_PROC_SYSTEMD} or later.", warning=True)
+            problem = f"The host has systemd {systemd}, with which jobs can see the command lines of other users' processes."
+            fix = (
+                f"move the worker to a Linux with systemd {PROTECT_PROC_SYSTEMD} or later, or remove the host from spark_workers. "
+                "To run without separate users, follow docs/users.md#turn-users-off."
+            )
+            yield Problem((host,), "spark_separate_users", "true", problem, fix)

@@ -37,6 +37,7 @@ class Problem:
     """A configuration error and its fix.
 
     ``variable`` may also be a group; ``value`` is formatted for display. A ``warning`` does not stop the run.
+    ``has_fixed_text`` means that the texts quote no value. Masking a word in such a text would reveal that the word is the secret.
     """
 
     hosts: tuple[str, ...]
@@ -45,6 +46,7 @@ class Problem:
     problem: str
     fix: str
     warning: bool = False
+    has_fixed_text: bool = False
 
 
 class HostList(list[str]):
@@ -183,6 +185,8 @@ def format_value(variable: str, value: Any) -> str:
 
 def mask_secrets(problem: Problem, secrets: Collection[str]) -> Problem:
     """Return a copy of the problem with each secret hidden, including escaped or truncated forms of the secret."""
+    if problem.has_fixed_text:
+        return problem
     forms = {form for secret in secrets for form in (secret, json.dumps(secret, ensure_ascii=False)[1:-1], repr(secret)[1:-1]) if form}
 
     def mask_text(text: str) -> str:

@@ -26,6 +26,7 @@ MIN_PASSWORD_LENGTH, MIN_BCRYPT_COST = 8, 10
 
 #: Matches text that a guessing program tries first.
 _COMMON = re.compile(r"(?i)passw[o0]rd|change.?(?:me|it)|secret|admin|spark|qwerty|letmein|welcome|^\d{1,12}$")
+_REPLACEMENT_STEPS = "For a deployed cluster or a value from -e @BACKUP, follow docs/secrets.md#replace-a-weak-secret."
 _ACCOUNT = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,31}")
 
 
@@ -87,16 +88,21 @@ def _check_external_zookeeper_ca(inventory: Inventory) -> Iterator[Problem]:
 
 
 def _check_secure_only_variables(inventory: Inventory) -> Iterator[Problem]:
-    """Find variables that suggest a protection that an open cluster does not have."""
+    """Reject variables that suggest a protection that an open cluster does not have."""
     for variable in ("spark_web_users", "spark_admin_password", "spark_auth_secret"):
         if hosts := tuple(host for host in inventory.spark_hosts() if inventory.host_variable(host, variable)):
             problem = "This variable has no effect, because cluster_secure is false. The cluster accepts clients without credentials."
-            yield Problem(hosts, variable, NOT_SHOWN, problem, "set cluster_secure: true, or remove the variable.", warning=True)
+            yield _secret_problem(hosts, variable, problem, "set cluster_secure: true, or remove the variable.")
     if hosts := tuple(hosts_with_setting_enabled(inventory, "spark_separate_users")):
         yield Problem(hosts, "spark_separate_users", "true", "Only a secure cluster can separate users.", "set cluster_secure: true.")
     sparkd = [host for host in inventory.spark_hosts() if inventory.host_variable(host, "spark_daemons") == "sparkd"]
     if hosts := tuple(host for host in sparkd if "spark" in (as_list(inventory.host_variable(host, "sparkd_rotate")) or ())):
         yield Problem(hosts, "sparkd_rotate", "spark", "Only a secure cluster has this secret.", "remove spark from sparkd_rotate.")
+
+
+def _secret_problem(hosts: tuple[str, ...], variable: str, problem: str, fix: str) -> Problem:
+    """Return an error about a secret. `problem` and `fix` must not quote a value."""
+    return Problem(hosts, variable, NOT_SHOWN, problem, fix, has_fixed_text=True)
 
 
 def supports_gcm(version: str) -> bool:
@@ -123,22 +129,28 @@ def _check_cipher_support(inventory: Inventory, hosts: list[str]) -> Iterator[Pr
 
 
 def _check_secret_strength(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]:
-    """Warn about weak secrets. Reject a Spark secret that is short, or that a properties file would alter."""
-    fix = "use the output of `openssl rand -hex 32`, or remove the variable to get a generated value."
+    """Reject weak secrets, and a Spark secret that a properties file would alter."""
     for variable in ("spark_auth_secret", "sparkd_cluster_secret", "sparkd_zookeeper_secret", "sparkd_rest_key"):
         for value, same in inventory.group_hosts_by_value(variable, hosts):
             text = str(value or "").rstrip("\n")
             if value and variable == "spark_auth_secret" and not re.fullmatch(rf"[!-~]{{{MIN_SECRET_LENGTH},1024}}", text):
                 problem = f"The secret must have {MIN_SECRET_LENGTH} to 1024 printable ASCII characters, without spaces."
-                yield Problem(same, variable, NOT_SHOWN, problem, fix)
+                yield _secret_problem(same, variable, problem, _suggest_new_secret(variable))
             elif text and (problem := _describe_weak_secret(text, MIN_SECRET_LENGTH)):
-                yield Problem(same, variable, NOT_SHOWN, problem, fix, warning=True)
+                yield _secret_problem(same, variable, problem, _suggest_new_secret(variable))
+
+
+def _suggest_new_secret(variable: str) -> str:
+    """Return the fix for a weak secret. Removing the variable is no fix, because deployed hosts would keep the weak value."""
+    fix = "set it to the output of `openssl rand -hex 32`."
+    if variable == "sparkd_zookeeper_secret":
+        fix += " A deployed cluster then needs a new spark_zookeeper_dir, which starts empty, so first run playbooks/backup.yml."
+    return f"{fix} {_REPLACEMENT_STEPS}"
 
 
 def _describe_weak_secret(text: str, length: int) -> str:
     """Return the problem with a weak password or secret, or an empty string. A common word counts as one character."""
     weak = len(_COMMON.sub("x", text)) < length or len(set(text)) < 5
-    # The message must not contain a common word. Masking would replace that word, and thereby reveal the value.
     return f"The value has fewer than {length} characters, or is easy to guess." if weak else ""
 
 
@@ -158,7 +170,7 @@ def _check_web_logins(inventory: Inventory) -> Iterator[Problem]:
                     yield Problem(hosts, variable, NOT_SHOWN, f"{problem.rstrip('.')}.", fix or "correct this login.")
                 elif trouble := _weak_password_problem(*web_logins.parse_logins({name: login}, separate)):
                     where = f"{variable}, {name}" if users is value else variable
-                    yield Problem(hosts, where, NOT_SHOWN, *trouble, warning=True)
+                    yield _secret_problem(hosts, where, *trouble)
 
 
 def _weak_password_problem(login: web_logins.Login) -> tuple[str, str] | None:
@@ -166,7 +178,7 @@ def _weak_password_problem(login: web_logins.Login) -> tuple[str, str] | None:
     if login.password_hash and (cost := int(login.password_hash.split("$")[2])) < MIN_BCRYPT_COST:
         return f"The hash has the bcrypt cost {cost}, which allows fast guessing.", "create the hash with `htpasswd -nB -C 12 NAME`."
     if login.password and (problem := _describe_weak_secret(login.password.replace(login.name, login.name[0]), MIN_PASSWORD_LENGTH)):
-        return problem, "use a long random value, such as the output of `openssl rand -base64 18`."
+        return problem, f"use a long random value, such as the output of `openssl rand -base64 18`. {_REPLACEMENT_STEPS}"
     return None
 
 

@@ -76,6 +76,17 @@ def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, expected):
 
 
 @pytest.mark.parametrize(
+    ("host", "has_users", "systemd", "is_rejected"),
+    [("spark84", True, "246", True), ("spark84", True, "247", False), ("spark84", False, "239", False), ("spark82", True, "239", False)],
+)
+def test_separate_users_need_systemd_247_on_the_workers(host, has_users, systemd, is_rejected):
+    needs = {host: {"launcher": rules.build_probe_request(inventory(everyone=LIMITED | {"spark_separate_users": has_users}), host)}}
+    probe = {"facts": {"launcher": {"controllers": ["cpu", "memory"], "untrusted": {}}}, "survey": {"systemd": systemd}}
+    problems = [(problem.variable, problem.warning) for problem in rules.check_host_prerequisites(needs, {host: probe})]
+    assert problems == ([("spark_separate_users", False)] if is_rejected else [])
+
+
+@pytest.mark.parametrize(
     ("files", "expected"),
     [
         ({"sys/fs/cgroup/cgroup.controllers": "cpu io\n"}, ["cpu", "io"]),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from typing import Any
 
 import pytest
@@ -9,7 +10,7 @@ from inventories import LAB, inventory, one
 from secure_inventories import SECURE, problems
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import port_ranges, rules, security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, format_problems
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, format_problems, mask_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 
 HASH = "$2y$10$" + "a" * 53
@@ -158,9 +159,34 @@ def test_an_error_stays_one_error_when_a_line_extends_the_variable() -> None:
     ],
     ids=str,
 )
-def test_a_weak_password_or_secret_is_a_warning_without_the_value(variables: dict[str, Any], variable: str, value: str) -> None:
+def test_a_weak_password_or_secret_is_an_error_without_the_value(variables: dict[str, Any], variable: str, value: str) -> None:
     problem = one(problems(**variables))
-    assert problem.warning and problem.variable == variable and value not in format_problems([problem], [], "")
+    assert not problem.warning and problem.variable == variable and value not in format_problems([problem], [], "")
+
+
+@pytest.mark.parametrize(
+    ("variables", "word"),
+    [
+        ({"sparkd_zookeeper_secret": "zookeeper"}, "zookeeper"),
+        ({"spark_auth_secret": "secret"}, "secret"),
+        ({"spark_admin_password": "secrets"}, "secrets"),
+        ({"cluster_secure": False, "spark_admin_password": "cluster"}, "cluster"),
+    ],
+    ids=str,
+)
+def test_masking_does_not_reveal_a_secret_that_is_a_word_of_the_message(variables: dict[str, Any], word: str) -> None:
+    problem = one(problems(**variables))
+    assert word in problem.problem + problem.fix
+    assert mask_secrets(problem, [word]) == problem
+
+
+def test_the_fix_for_a_weak_zookeeper_secret_names_the_new_directory() -> None:
+    assert "spark_zookeeper_dir" in one(problems(sparkd_zookeeper_secret="hunter2")).fix
+
+
+@pytest.mark.parametrize("variable", ["spark_auth_secret", "sparkd_cluster_secret", "sparkd_zookeeper_secret", "sparkd_rest_key"])
+def test_the_suggested_value_is_accepted(variable: str) -> None:
+    assert problems(**{variable: secrets.token_hex(32)}) == []
 
 
 @pytest.mark.parametrize(
@@ -198,8 +224,13 @@ def test_hosts_must_agree(variable: str, value: object) -> None:
     assert problem.variable == variable and SECRET not in problem.value
 
 
-def test_logins_on_an_open_cluster_cause_a_warning() -> None:
-    assert one(problems(cluster_secure=False, spark_web_users={"ada": {"password": "hunter2"}})).warning
+@pytest.mark.parametrize(
+    ("variable", "value"),
+    [("spark_web_users", {"ada": {"password": SECRET}}), ("spark_admin_password", SECRET), ("spark_auth_secret", SECRET)],
+)
+def test_credentials_on_an_open_cluster_are_an_error_without_the_value(variable: str, value: object) -> None:
+    problem = one(problems(cluster_secure=False, **{variable: value}))
+    assert not problem.warning and problem.variable == variable and SECRET not in format_problems([problem], [], "")
 
 
 @pytest.mark.parametrize("typo", ["cluster_secur", "spark_web_user", "spark_auth_cypher", "zookeeper_tsl"])
