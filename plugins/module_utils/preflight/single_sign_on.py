@@ -5,11 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, format_value
 
 ISSUER = "spark_oidc_issuer"
-#: The claims that many providers let users edit.
-EDITABLE_CLAIMS = ("name", "nickname", "given_name", "family_name", "preferred_username")
+NAME_CLAIM = "spark_oidc_name_claim"
+NAME_CLAIM_PROPERTY = "spark.sparkd.oidc.nameClaim"
+#: The claims that are not unique, and that many providers let users edit.
+DISPLAY_NAME_CLAIMS = ("name", "nickname", "given_name", "family_name")
+#: A setting at the provider determines whether users can edit this claim.
+LOGIN_CLAIM = "preferred_username"
 
 
 def check_oidc_settings(inventory: Inventory) -> Iterator[Problem]:
@@ -18,7 +23,7 @@ def check_oidc_settings(inventory: Inventory) -> Iterator[Problem]:
     hosts = [host for host in masters if inventory.host_variable(host, ISSUER)]
     yield from _check_oidc_needs_secure_cluster(inventory, hosts)
     yield from _check_audience(inventory, masters)
-    yield from _check_name_claim(inventory, hosts)
+    yield from _check_name_claim(inventory, masters)
     yield from _check_group_names(inventory, hosts)
     yield from _check_ca_file_path(inventory, hosts)
 
@@ -44,11 +49,29 @@ def _check_audience(inventory: Inventory, masters: Sequence[str]) -> Iterator[Pr
 
 
 def _check_name_claim(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:
-    for value, same in inventory.group_hosts_by_value("spark_oidc_name_claim", hosts):
-        if value in EDITABLE_CLAIMS:
-            problem = "If the provider lets users edit this claim, any user can log in as any entry of spark_web_users."
-            fix = "use email or sub, unless only administrators can change the claim."
-            yield Problem(same, "spark_oidc_name_claim", format_value("", value), problem, fix, warning=True)
+    """Reject a display name as the user's name, and warn about the login name."""
+    for (source, claim), same in _group_hosts_by_name_claim(inventory, hosts).items():
+        if claim in DISPLAY_NAME_CLAIMS:
+            problem = "This claim is a display name. A user who edits it can log in as any entry of spark_web_users."
+            fix = "use email or sub, and list the users in spark_web_users by that claim."
+            yield Problem(tuple(same), source, format_value("", claim), problem, fix)
+        elif claim == LOGIN_CLAIM:
+            problem = "If the provider lets users choose their login name, any user can log in as any entry of spark_web_users."
+            fix = "use email or sub, or apply the provider's settings in docs/single-sign-on.md#choose-the-name-claim."
+            yield Problem(tuple(same), source, format_value("", claim), problem, fix, warning=True)
+
+
+def _group_hosts_by_name_claim(inventory: Inventory, hosts: Sequence[str]) -> dict[tuple[str, str], list[str]]:
+    """Return the masters by the source and the value of each setting that selects the name claim."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    for host in hosts:
+        claims = {NAME_CLAIM: inventory.host_variable(host, NAME_CLAIM)}
+        for service, entry in effective.effective_service_settings(inventory, host):
+            if service == "masters" and entry.name == NAME_CLAIM_PROPERTY:
+                claims[f"{entry.source}, {entry.name}"] = entry.value
+        for source, claim in claims.items():
+            groups.setdefault((source, str(claim).strip()), []).append(host)
+    return groups
 
 
 def _check_group_names(inventory: Inventory, hosts: Sequence[str]) -> Iterator[Problem]:

@@ -102,8 +102,9 @@ argument_specs:
         default: ""
       spark_oidc_name_claim:
         description: >-
-          Claim that selects an entry of spark_web_users. Users must not be able to choose its value. The claim email counts only if
-          email_verified or xms_edov is true. Passed to sparkd as spark.sparkd.oidc.nameClaim.
+          Claim that selects an entry of spark_web_users. Users must not be able to choose its value, so preflight rejects name, nickname,
+          given_name and family_name. The claim email counts only if email_verified or xms_edov is true. Passed to sparkd as
+          spark.sparkd.oidc.nameClaim.
         default: email
       spark_oidc_groups_claim:
         description: Claim with the user's groups. Dots select a nested claim. Passed to sparkd as spark.sparkd.oidc.groupsClaim.

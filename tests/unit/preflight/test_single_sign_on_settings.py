@@ -47,6 +47,10 @@ def test_variables_reach_the_master(tmp_path: Path) -> None:
         ({"spark_oidc_issuer": ""}, "spark_oidc_audience", True),
         ({"spark_oidc_audience": ""}, "spark_oidc_audience", False),
         ({"spark_oidc_name_claim": "preferred_username"}, "spark_oidc_name_claim", True),
+        ({"spark_oidc_name_claim": "name"}, "spark_oidc_name_claim", False),
+        ({"spark_oidc_name_claim": "nickname"}, "spark_oidc_name_claim", False),
+        ({"spark_oidc_name_claim": "given_name"}, "spark_oidc_name_claim", False),
+        ({"spark_oidc_name_claim": "family_name "}, "spark_oidc_name_claim", False),
         ({"spark_oidc_operator_groups": ["cn=ops,dc=org"]}, "spark_oidc_operator_groups", False),
         ({"spark_oidc_ca_file": "files/ca.pem"}, "spark_oidc_ca_file", False),
         ({"spark_oidc_ca_file": "/tmp/ca.pem"}, "spark_oidc_ca_file", False),
@@ -55,3 +59,16 @@ def test_variables_reach_the_master(tmp_path: Path) -> None:
 def test_preflight(change: dict, variable: str, warning: bool) -> None:
     found = one(problems(**VARIABLES | change))
     assert (found.variable.partition(",")[0], found.warning) == (variable, warning)
+
+
+@pytest.mark.parametrize(
+    ("variable", "value"),
+    [
+        ("spark_daemon_properties", {"spark.sparkd.oidc.nameClaim": "name"}),
+        ("spark_environment", {"SPARK_MASTER_OPTS": "-Dspark.sparkd.oidc.nameClaim=name"}),
+        ("spark_environment_lines", ['SPARK_MASTER_OPTS="$SPARK_MASTER_OPTS -Dspark.sparkd.oidc.nameClaim=name"']),
+    ],
+)
+def test_an_editable_claim_in_a_masters_property_is_rejected(variable: str, value: object) -> None:
+    found = one(problems(**{variable: value}))
+    assert (found.variable.partition(",")[0], found.warning) == (variable, False)

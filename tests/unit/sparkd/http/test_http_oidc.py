@@ -283,7 +283,8 @@ async def test_revoked_address_covers_each_spelling(provider: Provider, tmp_path
 UNLISTED = {"email": "eve@example.org"}
 PROVIDERS = {
     "Entra ID": ({}, UNLISTED | {"email_verified": None, "xms_edov": True, "groups": [*(f"{n:036}" for n in range(199)), "ops"]}),
-    "Okta": ({"name_claim": "preferred_username"}, {"email_verified": None, "preferred_username": "Ada@example.org"}),
+    "Okta ids": ({"name_claim": "sub"}, {"email_verified": None, "sub": "00uk1u7AsAk6dZL3z0g3", "groups": ["ops"]}),
+    "Okta logins": ({"name_claim": "preferred_username"}, {"email_verified": None, "preferred_username": "Ada@example.org"}),
     "Keycloak groups": ({"operator_groups": ("/ops",)}, UNLISTED | {"groups": ["/ops"]}),
     "Keycloak roles": ({"groups_claim": "realm_access.roles"}, UNLISTED | {"realm_access": {"roles": ["ops"]}}),
     "namespaced claim": ({"groups_claim": "https://example.org/g"}, UNLISTED | {"https://example.org/g": ["ops"]}),
