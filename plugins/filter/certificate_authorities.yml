@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Takes each CA from the inventory or from a master, or generates it.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: supplied, masters, in_run, rotate, cluster_name, turns_users_on, turns_security_on
+  positional: supplied, masters, in_run, rotate, cluster_name, turns_users_on, turns_security_on, hosts_with_exposed_cas
   options:
     _input:
       description: The loop results of the module certificate_authorities for the masters and the ZooKeeper servers.
@@ -40,6 +40,9 @@ DOCUMENTATION:
       description: Whether the run turns security on, which replaces a generated ZooKeeper CA.
       type: bool
       default: false
+    hosts_with_exposed_cas:
+      description: For each kind of CA that a switch must replace, the hosts that trust the old CA. A supplied CA must not contain it.
+      type: dict
 
 EXAMPLES: |
   value: "{{ read.results | spark_ha.standalone.certificate_authorities({'web': ''}, masters, ansible_play_hosts, [], 'spark') }}"

@@ -19,6 +19,7 @@ def select_certificate_authorities(
     cluster_name: str,
     turns_users_on: bool = False,
     turns_security_on: bool = False,
+    hosts_with_exposed_cas: Mapping[str, Sequence[str]] | None = None,
 ) -> dict[str, Any]:
     """Return the PEM text of each CA in `supplied` (`authorities`), or an error message (`problem`).
 
@@ -50,6 +51,9 @@ def select_certificate_authorities(
         if not supplied[kind]:
             rotate = [*rotate, f"{kind}_ca"]
     try:
+        for kind, names in (hosts_with_exposed_cas or {}).items():
+            if supplied.get(kind):
+                selection.reject_exposed_ca(kind, str(supplied[kind]), [host for host in hosts if host.name in names])
         now = datetime.now(UTC)
         texts = {
             kind: selection.select_or_generate_ca(kind, str(text or ""), by_kind[kind], rotate, cluster_name, now)

@@ -103,6 +103,23 @@ def test_an_invalid_ca_is_reported_before_any_change(tmp_path: Path) -> None:
     assert not cluster.files()
 
 
+def test_a_switch_rejects_an_unchanged_ca_before_any_change(tmp_path: Path) -> None:
+    cluster = Cluster(tmp_path)
+    cluster.workers.clear()
+    cluster.succeed()
+    before = cluster.files()
+    switch = json.dumps({"__preflight_verdict": {"turns_users_on": True, "hosts_with_exposed_cas": {"web": ["m"]}}})
+    unchanged = json.dumps({"certificates_web_ca": before["m/ca/web.pem"].decode()})
+
+    code, output = cluster.play("-e", switch, "-e", unchanged, entry="validate")
+    assert code != 0 and "certificates_web_ca still has" in " ".join(output.split()), output
+    assert cluster.files() == before
+
+    # The message suggests removing the variable.
+    cluster.succeed("-e", switch)
+    assert cluster.files()["m/tls/web-ca.pem"] != before["m/tls/web-ca.pem"]
+
+
 def test_an_external_ensemble_without_tls_is_reported_before_any_change(tmp_path: Path) -> None:
     cluster, ca = Cluster(tmp_path), Authority(tmp_path)
     # Like ZooKeeper without TLS, this server closes the connection.

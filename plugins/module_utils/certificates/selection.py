@@ -56,6 +56,24 @@ def select_or_generate_ca(
     return text
 
 
+def reject_exposed_ca(kind: str, supplied: str, hosts: Sequence[Host]) -> None:
+    """Raise CertificateError if the supplied CA shares a key with the CA that `hosts` trust.
+
+    A new intermediate CA is not enough, because the services accept every certificate under the root.
+    """
+    variable = f"certificates_{kind}_ca"
+    supplied_keys = [certificate.public_key() for certificate in authority.parse_ca(supplied, variable).certificates]
+    for host in hosts:
+        for certificate in pem.parse_installed_certificates(host.trusted.get(kind, "")):
+            if certificate.public_key() in supplied_keys:
+                raise CertificateError(
+                    f"{variable} still has the CA {authority.format_subject(certificate)}. Before this switch, jobs could read keys that "
+                    f"stay valid as long as the cluster trusts that CA. No certificate was changed. Set {variable} to a CA with a new "
+                    "root key, or remove the variable to get a generated CA. Also replace or remove that CA's certificates in "
+                    "certificates_provided."
+                )
+
+
 def _require_same_ca_on_masters(kind: str, selected: authority.Authority, holder: Host, masters: Sequence[Host]) -> None:
     """Raise CertificateError if another master has a different CA. The CAs' dates do not decide, because a backup's CA is older."""
     others = [host for host in masters if host is not holder]

@@ -165,6 +165,7 @@ def build_decisions_for_roles(cluster: ProbedCluster, selected: SelectedLayout) 
         turns_security_on=security_switch.turns_security_on(needs, cluster.host_facts),
         may_turn_users_on=security_switch.may_enable_separate_users(cluster.required_security_switch, needs),
         turns_users_on=security_switch.enables_separate_users(needs, cluster.host_facts),
+        hosts_with_exposed_cas=security_switch.find_hosts_with_exposed_cas(needs, cluster.host_facts),
         secrets_differ=has_mismatched_secrets(cluster.host_and_master_facts),
         fragile=applications.hosts_unsafe_to_restart(needs, cluster.probes),
         accept_application_loss=cluster.accepts_loss,

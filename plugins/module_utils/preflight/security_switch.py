@@ -59,8 +59,6 @@ def required_security_settings(inventory: Inventory, host: str) -> SecurityReque
         "zookeeper_tls": bool(as_bool(get("zookeeper_tls", False))),
         "secret": secret_fingerprint(escape_property_value(get("spark_auth_secret") or "")),
         "rotate": "spark" in (as_list(get("sparkd_rotate")) or ()),
-        "own_ca": bool(get("certificates_web_ca")),
-        "own_zookeeper_ca": bool(get("certificates_zookeeper_ca")),
         "shared": as_bool(get("spark_shared_secret_enabled", True)) is not False,
         "cipher": str(get("spark_auth_cipher") or "gcm"),
         "daemons": str(get("spark_daemons") or ""),
@@ -170,6 +168,21 @@ def enables_separate_users(needs: NeedsByHost, facts: FactsByHost) -> bool:
     )
 
 
+def find_hosts_with_exposed_cas(needs: NeedsByHost, facts: FactsByHost) -> dict[str, list[str]]:
+    """Return, by kind of CA, the hosts that still trust a CA whose certificates and keys jobs could read before this run's switch.
+
+    A host that an interrupted switch has reconfigured is omitted, because it may already trust the new CA.
+    """
+    exposed = {}
+    if enables_separate_users(needs, facts):
+        exposed["web"] = [host for host in _deployed_masters_or_workers(needs, facts) if not facts[host]["security"]["users"]]
+    # The CA of an external ensemble also serves that ensemble's other clients, so a switch cannot require a new CA.
+    has_own_ensemble = any(need["security"]["zoo_cfg"] for need in needs.values() if need)
+    if has_own_ensemble and turns_security_on(needs, facts):
+        exposed["zookeeper"] = _hosts_deployed_without_security(needs, facts)
+    return exposed
+
+
 def _first_changed_setting(wanted: SecurityRequest, deployed: SecurityFacts) -> tuple[str, str, str] | None:
     """Return the variable, the value and the description of the first setting that differs on a host."""
     if wanted["secure"] != deployed["secure"]:
@@ -198,27 +211,16 @@ def check_switch_can_start(switch: Switch, needs: NeedsByHost, facts: FactsByHos
         problem = f"{switch.action} stops and reconfigures all hosts together, but {cause}."
         fix = "run ansible-playbook site.yml without --limit, --tags and --skip-tags. Repair or remove unreachable hosts first."
         return [Problem(tuple(run.absent), switch.variable, switch.value, problem, fix)]
-    warnings = [*_check_exposed_zookeeper_ca(needs, facts), *_separate_users_switch_warnings(needs, facts)]
-    return [*_check_simultaneous_changes(switch, needs, facts), *_check_switch_kills_running_work(switch, facts, run.accepted), *warnings]
+    return [
+        *_check_simultaneous_changes(switch, needs, facts),
+        *_check_switch_kills_running_work(switch, facts, run.accepted),
+        *_check_work_without_owner(needs, facts),
+    ]
 
 
-def _check_exposed_zookeeper_ca(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
-    """Warn about a supplied ZooKeeper CA, which turning security on does not replace."""
-    had_tls = turns_security_on(needs, facts) and any(
-        facts[host]["security"]["zookeeper_tls"] for host in _hosts_deployed_without_security(needs, facts)
-    )
-    hosts = tuple(host for host in facts if needs.get(host) and needs[host]["security"]["own_zookeeper_ca"])
-    if had_tls and hosts:
-        problem = "Earlier jobs could read the masters' keys for ZooKeeper, whose certificates stay valid as long as their CA is in use."
-        yield Problem(hosts, "certificates_zookeeper_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
-
-
-def _separate_users_switch_warnings(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
-    """Warn about a CA that turning separate users on does not replace, and about drivers that cannot start afterwards."""
+def _check_work_without_owner(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+    """Warn about drivers and schedules that cannot start after separate users are turned on."""
     wanted = {host: needs[host]["security"] for host in facts if needs.get(host)} if enables_separate_users(needs, facts) else {}
-    if hosts := tuple(host for host, one in wanted.items() if one["own_ca"] and facts[host]["security"]["secure"]):
-        problem = "Earlier jobs could read the hosts' TLS keys, whose certificates stay valid as long as their CA is in use."
-        yield Problem(hosts, "certificates_web_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
     masters = [found["master"] for found in facts.values() if found["master"]]
     work = {item for master in masters for item, owner in master["owners"].items() if not owner}
     drivers = sorted(item for item in work if item.startswith(("driver", "schedule ")))

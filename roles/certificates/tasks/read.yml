@@ -26,5 +26,6 @@
     __certificates_selected: >-
       {{ __certificates_read.results | default([]) | spark_ha.standalone.certificate_authorities(
            _certificates_supplied, __certificates_masters, ansible_play_hosts, cluster_option.certificates_rotate, cluster_name | string,
-           __preflight_verdict.turns_users_on | default(false), __preflight_verdict.turns_security_on | default(false)) }}
+           __preflight_verdict.turns_users_on | default(false), __preflight_verdict.turns_security_on | default(false),
+           __preflight_verdict.hosts_with_exposed_cas | default({})) }}
   no_log: true

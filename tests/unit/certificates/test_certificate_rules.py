@@ -339,6 +339,17 @@ def test_a_ca_is_replaced_only_while_the_cluster_is_stopped() -> None:
         select(master("a", WEB, running=True), supplied=OTHER.pem_text)
 
 
+def test_an_exposed_root_is_rejected_under_a_new_intermediate_and_beside_a_new_root() -> None:
+    with_intermediate = company_ca()
+    root = authority.parse_ca(with_intermediate, "ca").signing_chain[-1]
+    hosts = [selection.Host("a", trusted={"web": pem.certificates_to_pem([root])})]
+    for supplied in (with_intermediate, OTHER.pem_text + pem.certificates_to_pem([root])):
+        with pytest.raises(CertificateError, match="certificates_web_ca still has the CA 'CN=Root'"):
+            selection.reject_exposed_ca("web", supplied, hosts)
+    # This root has the same name, but another key.
+    selection.reject_exposed_ca("web", company_ca(), hosts)
+
+
 @pytest.mark.parametrize(
     ("hosts", "message"),
     [([master("a"), master("b", reachable=False)], "b cannot be reached"), ([master("a", in_run=False)], "without --limit")],

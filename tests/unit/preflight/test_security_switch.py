@@ -42,6 +42,7 @@ MASTER = {"/etc/systemd/system/spark-master.service": ""}
 OWN_TLS = {"/etc/zookeeper/zoo.cfg": "clientPort=2181\nsslQuorum=true\nssl.keyStore.location=/etc/pki/zookeeper.pem\n"}
 EXTERNAL_TLS = {"/etc/spark-ha/tls/expiry.json": '{"certificates": [{"path": "/a/zookeeper.pem", "not_after": 1, "renew_after": 1}]}'}
 UNFINISHED = {security_probe.MARKER: ""}
+SEPARATING = {security_probe.MARKER: "to separate users"}
 
 
 def cluster(root: Path, variables: dict[str, Any], **files_by_host: dict[str, str]) -> tuple[dict[str, Any], dict[str, Any]]:
@@ -84,7 +85,7 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, boo
     "users off": (SECURE, {"m": USERS_FILES | MASTER}, ("spark_separate_users", False)),
     "rotation with users": (USERS | {"sparkd_rotate": ["spark"]}, {"m": USERS_FILES | MASTER}, ("sparkd_rotate", False)),
     "users on, interrupted": (USERS, {"m": USERS_FILES | MASTER | UNFINISHED}, ("cluster_secure", True)),
-    "users on, resumed": (USERS, {"m": USERS_FILES | MASTER | {security_probe.MARKER: "to separate users"}}, ("cluster_secure", True)),
+    "users on, resumed": (USERS, {"m": USERS_FILES | MASTER | SEPARATING}, ("cluster_secure", True)),
     "interrupted after the files changed": (SECURE, {"m": SECURE_FILES | MASTER | UNFINISHED}, ("cluster_secure", True)),
     "interrupted and reverted": (OPEN, {"m": OPEN_FILES | MASTER | UNFINISHED}, ("cluster_secure", True)),
 }
@@ -188,7 +189,7 @@ def test_turning_security_on_replaces_only_a_generated_zookeeper_ca() -> None:
     old = select({})
     new = select(old)
     assert new["zookeeper"] != old["zookeeper"] and new["web"] == old["web"]
-    assert select(old, old["zookeeper"]) == old
+    assert select(old, new["zookeeper"]) == new
 
 
 def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
@@ -199,23 +200,47 @@ def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
     old = select({})
     new = select(old)
     assert new["web"] != old["web"] and new["zookeeper"] == old["zookeeper"]
-    assert select(old, turns_on=False) == select(old, old["web"]) == old and select(old, new["web"]) == new
+    assert select(old, turns_on=False) == old and select(old, new["web"]) == new
 
 
-def test_turning_security_on_warns_about_a_supplied_zookeeper_ca_that_the_open_cluster_used(tmp_path: Path) -> None:
-    needs, facts = cluster(tmp_path, SECURE | {"certificates_zookeeper_ca": "PEM"}, m=OPEN_FILES | MASTER)
-    assert security_switch.check_switch_can_start(ON, needs, facts, Run()) == []
-    facts["m"]["security"]["zookeeper_tls"] = True
-    problem = one(security_switch.check_switch_can_start(ON, needs, facts, Run()))
-    assert problem.warning and problem.variable == "certificates_zookeeper_ca"
+@pytest.mark.parametrize("kind", ["web", "zookeeper"])
+def test_a_switch_rejects_a_supplied_ca_that_an_exposed_host_trusts(kind: str) -> None:
+    def select(supplied: str, trusted: dict[str, str]) -> Any:
+        hosts = [{"item": name, "stored": {}, "trusted": {kind: text}, "running": True} for name, text in trusted.items()]
+        names = list(trusted)
+        return select_certificate_authorities(hosts, {kind: supplied}, names, names, [], "c", True, True, {kind: ["old"]})
+
+    old, new = (select("", {"old": ""})["authorities"][kind] for _ in range(2))
+    assert f"certificates_{kind}_ca still has" in select(old, {"old": old})["problem"]
+    assert select(new, {"old": old, "switched": new}) == {"authorities": {kind: new}, "problem": ""}
 
 
-@pytest.mark.parametrize(("variable", "value"), [("certificates_web_ca", "PEM"), ("spark_shared_secret_enabled", False)])
-def test_turning_users_on_warns_about_a_supplied_ca_and_about_drivers_without_an_owner(tmp_path: Path, variable: str, value: Any) -> None:
-    needs, facts = cluster(tmp_path, USERS | {variable: value}, m=SECURE_FILES | MASTER)
+OPEN_TLS_FILES = OPEN_FILES | {"/etc/zookeeper/zoo.cfg": SECURE_FILES["/etc/zookeeper/zoo.cfg"]}
+
+
+@pytest.mark.parametrize(
+    ("variables", "files", "kinds"),
+    [
+        pytest.param(SECURE, OPEN_TLS_FILES, ["zookeeper"], id="security on"),
+        pytest.param(SECURE, SECURE_FILES | UNFINISHED, [], id="security on, resumed with the new CA installed"),
+        pytest.param(SECURE | {"zookeeper_external": ["zk:2181"]}, OPEN_FILES, [], id="security on, external ensemble"),
+        pytest.param(USERS, SECURE_FILES, ["web"], id="users on"),
+        pytest.param(USERS, SECURE_FILES | SEPARATING, ["web"], id="users on, resumed before the files changed"),
+        pytest.param(USERS, USERS_FILES | SEPARATING, [], id="users on, resumed after the files changed"),
+        pytest.param(SECURE | {"sparkd_rotate": ["spark"]}, SECURE_FILES, [], id="another switch"),
+        pytest.param(OPEN | {"zookeeper_tls": True}, OPEN_TLS_FILES, [], id="no switch"),
+    ],
+)
+def test_which_cas_a_switch_must_replace(tmp_path: Path, variables: dict[str, Any], files: dict[str, str], kinds: list[str]) -> None:
+    hosts_by_kind = security_switch.find_hosts_with_exposed_cas(*cluster(tmp_path, variables, m=files | MASTER))
+    assert {kind: hosts for kind, hosts in hosts_by_kind.items() if hosts} == {kind: ["m"] for kind in kinds}
+
+
+def test_turning_users_on_warns_about_drivers_without_an_owner(tmp_path: Path) -> None:
+    needs, facts = cluster(tmp_path, USERS | {"spark_shared_secret_enabled": False}, m=SECURE_FILES | MASTER)
     facts["m"]["master"] = {"status": "ALIVE", "apps": [], "running_drivers": [], "owners": {"driver-1": ""}}
     problem = one(security_switch.check_switch_can_start(ON, needs, facts, Run()))
-    assert problem.warning and problem.variable == variable
+    assert problem.warning and problem.variable == "spark_shared_secret_enabled"
 
 
 @pytest.mark.parametrize(

@@ -59,8 +59,6 @@ class SecurityRequest(TypedDict):
     zookeeper_tls: bool
     secret: str  # A fingerprint.
     rotate: bool
-    own_ca: bool
-    own_zookeeper_ca: bool
     shared: bool
     cipher: str
     daemons: str

@@ -49,6 +49,7 @@ class VerdictResult(TypedDict):
     turns_security_on: bool
     may_turn_users_on: bool
     turns_users_on: bool
+    hosts_with_exposed_cas: dict[str, list[str]]  # By kind of CA. The switch must replace the CA that these hosts trust.
     secrets_differ: bool  # A host has missed a change of a secret or a CA.
     fragile: list[str]  # The hosts whose Apache worker cannot restart without killing executors.
     accept_application_loss: bool
