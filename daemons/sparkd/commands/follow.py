@@ -288,7 +288,8 @@ def _stream_driver_output(
         )
     except Refused as error:
         reader.problem = str(error)
-    if reader.problem and progress.state not in ("ERROR", "KILLED"):  # Such a driver may never have started.
+    may_never_have_started = progress.state in ("ERROR", "KILLED") and not reader.streams_with_gaps
+    if reader.problem and not may_never_have_started:
         print_stderr_if_open(f"sparkd submit: warning: The output is incomplete. {reader.problem}")
     row = wait_until_ended(client, driver_id, progress.report_state_change, sleep=sleep_unless_expired)
     if display:

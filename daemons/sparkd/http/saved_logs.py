@@ -16,19 +16,22 @@ TAIL_BYTES, STORE_SHARE = 64 * 1024, 1 / 4
 
 
 def pack_log_tails(name: str, tails: Mapping[str, LogSlice]) -> bytes:
-    """Return the file for the attempt `name`: a line with the byte range of each stream, and then the bytes."""
+    """Return the file for the attempt `name`: a line with the byte range and the write error of each stream, and then the bytes."""
     ranges = {stream: (tail.begin, tail.end) for stream, tail in tails.items()}
-    return b"".join((json.dumps([name, ranges]).encode(), b"\n", *(tail.text for tail in tails.values())))
+    write_errnos = {stream: tail.write_errno for stream, tail in tails.items()}
+    return b"".join((json.dumps([name, ranges, write_errnos]).encode(), b"\n", *(tail.text for tail in tails.values())))
 
 
 def read_log_slice(path: Path, stream: str, offset: int | None, length: int) -> LogSlice:
     """Return a part of a stream, with the offsets of the original log. Raises OSError, ValueError."""
     head, _, data = path.read_bytes().partition(b"\n")
-    for name, (first, total) in json.loads(head)[1].items():
+    _, ranges, *optional = json.loads(head)
+    write_errnos = optional[0] if optional else {}  # Stored by 0.8.0 or earlier: a line without the write errors.
+    for name, (first, total) in ranges.items():
         if name == stream and len(data) >= total - first:
             begin = min(total, max(first, total - length if offset is None else offset))
             end = min(total, begin + length)
-            return LogSlice(data[begin - first : end - first], begin, end, total)
+            return LogSlice(data[begin - first : end - first], begin, end, total, write_errno=write_errnos.get(stream, 0))
         data = data[total - first :]
     raise ValueError(f"{path} has no {stream}")
 

@@ -10,11 +10,11 @@ import os
 import stat
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import NamedTuple
 
-from .shim import read_rotation_offset
+from .shim import read_rotation_offset, read_write_errno
 
 NAMES = ("stdout", "stderr")
 LENGTH_LIMIT = 1024 * 1024  # Maximum number of bytes per read.
@@ -23,12 +23,24 @@ OPEN_TRIES = 10  # Opening the files of a log is repeated if a rotation starts m
 
 @dataclass(frozen=True, slots=True)
 class LogSlice:
-    """Bytes [begin, end) of a log file of `total` bytes."""
+    """Bytes [begin, end) of a log file of `total` bytes.
+
+    write_errno: the error because of which output was dropped anywhere in the log, or 0. The offsets do not count the dropped bytes.
+    """
 
     text: bytes
     begin: int
     end: int
     total: int
+    write_errno: int = field(default=0, kw_only=True)
+
+    def describe_dropped_output(self, name: str) -> str:
+        """Return a sentence that says why the log `name` lacks output, or "" if no output was dropped."""
+        if not self.write_errno:
+            return ""
+        return (
+            f"A part of {name} is lost, because the worker could not write it ({os.strerror(self.write_errno)}). Check the worker's disk."
+        )
 
 
 class _File(NamedTuple):
@@ -50,7 +62,9 @@ def read_log(directory: Path, name: str, keep: int, offset: int | None, length: 
 def read_log_at_absolute_offset(directory: Path, name: str, keep: int, offset: int | None, length: int) -> LogSlice:
     """Like `read_log`, but offsets include the bytes that rotation has deleted. If `offset` was deleted, the result begins later."""
     with _open_log(directory, name, keep) as (files, deleted):
-        return _read_byte_range(files, deleted, offset, length)
+        found = _read_byte_range(files, deleted, offset, length)
+    # The shim records a loss before it writes the notice. In this order, a result with the notice always has the error.
+    return replace(found, write_errno=read_write_errno(str(directory / name)))
 
 
 @contextmanager

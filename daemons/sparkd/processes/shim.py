@@ -13,6 +13,9 @@ log files. It writes these files to its control directory, which is the director
                 Its disk space is reserved before the start, so that a full disk cannot lose it. `error` explains why the command could not
                 run. For `error_code`, see UNWRITABLE.
 
+If a log cannot be written, the shim drops the output and keeps the command running. It records the loss in the file .NAME.errno beside the
+log, whose disk space is also reserved.
+
 If SPEC sets "worker_url", the shim acts as Spark's Worker for the command. It replaces {{WORKER_URL}} in argv with a loopback address that
 verifier.py serves, so an executor does not notice a worker restart. If SPEC also sets "authenticated", the address accepts no
 connections (see verifier.py).
@@ -52,7 +55,7 @@ import time
 
 TYPE_CHECKING = False  # Importing typing would add to the memory of every shim.
 if TYPE_CHECKING:
-    from typing import Any
+    from typing import Any, BinaryIO
 
 Spec = dict[str, "Any"]  # The contents of spec.json, which runs.py writes.
 
@@ -80,6 +83,7 @@ KILL_INTERVAL_S = 0.1  # SIGKILL is repeated at this interval while processes re
 LAUNCHER_TIMEOUT_S = 25.0  # Timeout for the launcher's first response. The worker waits 30 s for the shim's (prefork.py).
 DELETING_S = 1.0  # Delay before a deleted log file is recreated, so that a running `rm -r` can finish.
 RESERVED = 4096  # Bytes reserved for exit.json (one disk block).
+ERRNO_SUFFIX = ".errno"
 NOTICE = b"\n[sparkd: output was lost here, the file could not be written: %s]\n"
 
 
@@ -104,6 +108,23 @@ def read_rotation_offset(log: str) -> tuple[int, int]:
     return inode, max(0, end)
 
 
+def write_errno_file_path(log: str) -> str:
+    """Return the path of the file whose only byte is the result of `read_write_errno`."""
+    return os.path.join(os.path.dirname(log), f".{os.path.basename(log)}{ERRNO_SUFFIX}")
+
+
+def read_write_errno(log: str) -> int:
+    """Return the number of the error because of which a log has lost output, or 0 if no loss is recorded. Raises OSError."""
+    try:
+        fd = os.open(write_errno_file_path(log), os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+    except FileNotFoundError:
+        return 0
+    try:
+        return int.from_bytes(os.read(fd, 1))
+    finally:
+        os.close(fd)
+
+
 class Log:
     """A size-limited log file, rotated to FILE.1 (newest) through FILE.`keep`. Output that cannot be written is dropped."""
 
@@ -112,10 +133,24 @@ class Log:
         self.path, self.limit, self.keep = path, max(limit, 1), keep
         self.interval_s = interval_s
         self.until_s = self._next_rotation_time()
-        self.lost = ""
+        self.write_errno = 0  # The error of the last write, or 0 if that write succeeded.
+        self.is_loss_recorded = False
         self.deleted_s = 0.0  # Monotonic time at which the file was first found deleted, or 0.
         self.fd = -1
         self._open_log_file()
+        with self._open_errno_file() as file:
+            os.posix_fallocate(file.fileno(), 0, 1)  # This keeps a loss that an earlier run has recorded.
+
+    def _open_errno_file(self) -> BinaryIO:
+        flags = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
+        return os.fdopen(os.open(write_errno_file_path(self.path), flags, 0o644), "wb")
+
+    def record_loss(self) -> None:
+        """Record that output was dropped, if any was. The write uses reserved space, so it succeeds on a full disk. Raises OSError."""
+        if self.write_errno and not self.is_loss_recorded:
+            with self._open_errno_file() as file:
+                file.write(bytes([self.write_errno]))
+            self.is_loss_recorded = True
 
     def _open_log_file(self) -> None:
         os.makedirs(os.path.dirname(self.path), exist_ok=True)
@@ -186,17 +221,22 @@ class Log:
                 self.until_s = self._next_rotation_time()
                 if self.size:
                     self._rotate_log()
-            if self.lost:
-                data = NOTICE % self.lost.encode() + data
+            if self.write_errno:
+                self.record_loss()  # Without the record, a client would accept the notice as the command's output.
+                data = NOTICE % os.strerror(self.write_errno).encode() + data
             while data:
                 if self.size >= self.limit:
                     self._rotate_log()
                 done = os.write(self.fd, data[: max(1, self.limit - self.size)])
                 self.size += done
                 data = data[done:]
-            self.lost = ""
+            self.write_errno = 0
         except OSError as error:
-            self.lost = error.strerror or "error"
+            self.write_errno = error.errno or errno.EIO
+            try:
+                self.record_loss()
+            except OSError:
+                pass  # The next write and the final flush try again.
 
 
 class LauncherError(OSError):
@@ -592,6 +632,8 @@ class Shim:
 
     def fsync_logs_and_results(self) -> None:
         """Flush the logs and the files of a command that has exited. Raises OSError."""
+        for log in self.logs.values():
+            log.record_loss()
         logs = os.path.dirname(self.spec["stdout"])
         if not self.spec.get("unit", {}).get("account"):
             self.result_sync.sync_process_directory(logs)

@@ -13,7 +13,7 @@ MIB = 2**20
 #: The search covers every file of the jobs' account, so that it also finds files in unexpected directories.
 #: It omits the library that the shuffle service unpacks under a new name at each start.
 LIST_FILES = r"find / /tmp /dev/shm /run -xdev -user spark -type f ! -path '/tmp/librocksdbjni*' -printf '%s %p\n' 2>/dev/null || true"
-LOGS_AND_OUTPUTS = ("stdout", "stderr", "rows.txt")
+LOGS_AND_OUTPUTS = ("stdout", "stderr", ".stdout.errno", ".stderr.errno", "rows.txt")
 
 
 def file_sizes(lab):

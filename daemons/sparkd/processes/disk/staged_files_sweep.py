@@ -14,6 +14,7 @@ from .. import control_dir
 from ..files import Layout, decode_directory_name
 from ..launching import staging
 from ..runs import Run, list_run_directories
+from ..shim import ERRNO_SUFFIX
 from . import job_dirs, scratch, staged_files, temporary, trees, working_files
 
 log = logging.getLogger(__name__)
@@ -109,8 +110,8 @@ def _was_never_started(attempt: Path, logs: Path) -> bool:
     runs = list_run_directories(attempt)
     if not runs:
         return not log_files
-    # The shim creates empty logs before it starts the command.
-    if any(path.lstat().st_size for path in log_files):
+    # The shim creates empty logs and reserves their error records before it starts the command.
+    if any(path.lstat().st_size for path in log_files if path.suffix != ERRNO_SUFFIX):
         return False
     return all(number == 1 and Run(control).was_never_started() for number, _, control in runs)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 #: This file exists if the worker has deleted the working files to free disk space.
 DELETED = ".sparkd-deleted"
 _UNFETCHED = ".sparkd-unfetched"
-_KEPT = re.compile(rf"std(out|err)(\.[0-9]+)?|\.std(out|err)\.anchor|{re.escape(DELETED)}")
+_KEPT = re.compile(rf"std(out|err)(\.[0-9]+)?|\.std(out|err)\.(anchor|errno)|{re.escape(DELETED)}")
 
 
 def is_kept_after_cleanup(path: Path) -> bool:

@@ -134,7 +134,7 @@ def test_unrecorded_files_are_deleted_only_if_the_driver_never_started(layout, c
 
 @pytest.mark.parametrize(("run", "stdout", "kept"), [("1-1", "", False), ("1-1", "output", True), ("2-1", "", True)])
 def test_a_run_that_never_started_keeps_the_files_of_an_earlier_run(layout, run, stdout, kept):
-    logs = tree(layout.process_work_dir("driver-1", 1), {"job/file": "", "stdout": stdout})
+    logs = tree(layout.process_work_dir("driver-1", 1), {"job/file": "", "stdout": stdout, ".stdout.errno": "\0"})
     tree(layout.attempt_control_dir(DRIVER), {"about.json": "{}", f"{run}/exit.json": '{"error_code": "never_started"}'})
     staged_files_sweep.clean_up_terminated_process(layout, DRIVER, "")
     assert (logs / "job/file").exists() == kept

@@ -1,13 +1,17 @@
-"""Log offsets stay stable while the shim rotates a log."""
+"""Log offsets stay stable while the shim rotates a log, and dropped output is recorded."""
 
 from __future__ import annotations
 
+import errno
 import os
 from pathlib import Path
 
 import pytest
+from full_disk import drop_output, write_log_with_gap
 
+from sparkd.http import saved_logs
 from sparkd.processes import shim
+from sparkd.processes.disk import working_files
 from sparkd.processes.logs import read_log_at_absolute_offset
 
 OUTPUT = b"".join(b"%04d " % number for number in range(200))
@@ -74,3 +78,33 @@ def test_rotation_continues_if_the_anchor_cannot_be_written(tmp_path: Path) -> N
     log.append_to_log(OUTPUT[550:])
     assert_intact(tmp_path, 2, 1000)
     os.close(log.fd)
+
+
+def test_a_loss_stays_recorded_after_a_restart_of_the_process_and_a_cleanup(tmp_path: Path) -> None:
+    write_log_with_gap(tmp_path / "stdout")
+    os.close(shim.Log(str(tmp_path / "stdout"), 100, 0).fd)
+    assert read_log_at_absolute_offset(tmp_path, "stdout", 0, None, 0).write_errno == errno.ENOSPC
+    assert all(map(working_files.is_kept_after_cleanup, tmp_path.iterdir()))
+
+
+def test_the_notice_is_written_only_after_the_loss_is_recorded(tmp_path: Path) -> None:
+    log = shim.Log(str(tmp_path / "stdout"), 1000, 0)
+    obstacle = Path(shim.write_errno_file_path(log.path))
+    obstacle.unlink()
+    obstacle.mkdir()
+    drop_output(log)
+    log.append_to_log(b"also dropped")
+    assert (tmp_path / "stdout").read_bytes() == b""
+    obstacle.rmdir()
+    log.append_to_log(b"after")
+    found = read_log_at_absolute_offset(tmp_path, "stdout", 0, 0, 1000)
+    assert found.write_errno and found.text.startswith(b"\n[sparkd: output was lost here") and found.text.endswith(b"]\nafter")
+    os.close(log.fd)
+
+
+def test_the_masters_copy_records_the_loss(tmp_path: Path) -> None:
+    write_log_with_gap(tmp_path / "stdout")
+    (tmp_path / "stderr").write_text("complete")
+    tails = {name: read_log_at_absolute_offset(tmp_path, name, 0, None, 100) for name in ("stdout", "stderr")}
+    (tmp_path / "copy").write_bytes(saved_logs.pack_log_tails("driver-1/1", tails))
+    assert [saved_logs.read_log_slice(tmp_path / "copy", name, 0, 100).write_errno for name in tails] == [errno.ENOSPC, 0]

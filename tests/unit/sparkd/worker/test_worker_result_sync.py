@@ -106,7 +106,8 @@ async def test_logs_files_and_directories_are_flushed_before_the_exit_record(dis
     assert (await disk.run(f"{files}; {special}", unit)).code == 0
     prefix = "work" if unit and unit.account else "."
     results = {str(Path(prefix, name)) for name in (".", ".staged.json", "job", "job/out", "job/out/rows")}
-    assert disk.flushed() == results | {"stdout", "stdout.1", ".stdout.anchor", "stderr", ".", "..", "../.."}
+    logs = {"stdout", "stdout.1", ".stdout.anchor", ".stdout.errno", "stderr", ".stderr.errno"}
+    assert disk.flushed() == results | logs | {".", "..", "../.."}
 
 
 async def test_a_failed_command_is_not_flushed(disk):
@@ -118,6 +119,11 @@ async def test_a_failed_flush_is_not_recorded_as_a_success(disk, unit):
     exit_ = await disk.run("touch EIO", unit)
     assert exit_.code is None
     assert "could not be flushed" in exit_.lost and "/EIO" in exit_.lost
+
+
+async def test_a_loss_of_output_that_cannot_be_recorded_is_not_a_success(disk):
+    exit_ = await disk.run("rm .stdout.errno; mkdir .stdout.errno stdout.1; head -c 1500 /dev/zero", None)
+    assert exit_.code is None and ".stdout.errno" in exit_.lost
 
 
 async def test_private_files_are_flushed_by_their_account(launcher, other_users, monkeypatch):
