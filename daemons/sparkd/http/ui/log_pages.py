@@ -121,6 +121,8 @@ def describe_missing_log_parts(start: LogPart) -> list[str]:
     """Return the sentences that say which parts of a log are missing. `start` is the result of a read at offset 0."""
     found = start.found
     sentences = [start.warning] if start.warning else []
+    if found.write_errno:
+        sentences.append(found.describe_dropped_output("this log"))
     if start.is_copy and found.begin:
         kept, total = ui_format.format_bytes(found.total - found.begin), ui_format.format_bytes(found.total)
         sentences.append(

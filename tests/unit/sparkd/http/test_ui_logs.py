@@ -12,6 +12,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 from async_polling import until
+from full_disk import write_log_with_gap
 from http_fakes import WORKER, Client, FakeMaster, FakeWorker, report, serving
 from polling import DEADLINE_S
 from ui_reading import visible
@@ -102,6 +103,18 @@ async def test_a_deleted_beginning_is_reported(site: Site, server: str) -> None:
     async with site.get(server, "", "&offset=0") as response:
         text = visible(await response.text())
         assert "The first 312.5 KiB of this log are missing" in text and "<b>1 000000</b>" in text and "Older" not in text
+
+
+@both_servers
+async def test_output_that_a_full_disk_has_dropped_is_reported(site: Site, server: str) -> None:
+    write_log_with_gap(site.worker.directory / "stdout")
+    site.end()
+    async with site.get(server, "download") as response:
+        notice, _, rest = (await response.read()).partition(b"\n")
+        assert b"No space left on device" in notice and rest == b"".join(PARTS) + b"before\n"
+        assert response.headers["Content-Disposition"].endswith('-partial.txt"')
+    async with site.get(server, "") as response:
+        assert "No space left on device" in visible(await response.text())
 
 
 @both_servers
