@@ -6,7 +6,6 @@ A lock of Poetry or Pipenv assigns an index to each package. Those indexes are n
 from __future__ import annotations
 
 import contextlib
-import itertools
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -105,6 +104,7 @@ def collect_index_settings(project: Project, notice: Notice) -> Indexes:
     if project.kind is SourceKind.SCRIPT:
         uv_settings.append(read_toml(project.source).get_table("tool.uv"))
 
+    _reject_extra_indexes_that_pip_ignores(project)
     pip = _with_requirements_index_url(configured, project, notice)
     pip["trusted-host"] = " ".join([pip.get("trusted-host", ""), *(host for line in lines for host in line.trusted_hosts)])
     if _has_default_uv_index(project):
@@ -150,13 +150,24 @@ def _with_requirements_index_url(configured: Mapping[str, str], project: Project
     for url in sorted(unused):
         remedy = "To use both, add --extra-index-url after that line."
         notice(f"As in pip, --index-url in {project.source_name} replaces the configured extra index {url}. {remedy}")
-    earlier_lines = itertools.takewhile(lambda line: not line.index_url, project.requirements_file.lines)
-    if any(line.extra_index_urls for line in earlier_lines):
-        notice(
-            f"warning: {project.source_name} has --extra-index-url before --index-url. pip ignores that extra index, but the job uses it. "
-            "To get the same versions from both, move --index-url to the first line."
-        )
     return pip
+
+
+def _reject_extra_indexes_that_pip_ignores(project: Project) -> None:
+    """Raise BuildError if uv would use an extra index that pip discards at a later --index-url."""
+    lines = project.requirements_file.lines
+    used_by_pip: list[str] = []
+    for line in lines:
+        if line.index_url:
+            used_by_pip = [line.index_url]
+        used_by_pip += line.extra_index_urls
+    ignored = [url for line in lines for url in line.extra_index_urls if url not in used_by_pip]
+    if ignored:
+        raise BuildError(
+            f"{project.source_name} has --extra-index-url {strip_url_secrets(ignored[0])} before --index-url. "
+            "pip ignores that extra index, so the job could get other packages than pip installs. "
+            "Move the extra index after the last --index-url, or delete it."
+        )
 
 
 def _find_constraint_file_urls(pip: Mapping[str, str]) -> tuple[str, ...]:

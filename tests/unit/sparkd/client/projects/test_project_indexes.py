@@ -83,8 +83,21 @@ def test_the_index_in_the_file_replaces_pips_extra_indexes(laptop, extra, monkey
     assert laptop.output() == "1.0" and f"replaces the configured extra index {laptop.url}/company" in laptop.notices
     laptop.write({"requirements.txt": f"-i {extra}\n--extra-index-url {laptop.url}/company\nrates"})
     assert laptop.output() == "3.0" and "replaces" not in laptop.notices
-    laptop.write({"requirements.txt": f"--extra-index-url {laptop.url}/company\n-i {extra}\nrates"})
-    assert laptop.output() == "3.0" and "pip ignores that extra index" in laptop.notices
+
+
+@pytest.mark.parametrize("lines", ["EXTRA\nINDEX", "INDEX\nEXTRA\n-r base.txt", "EXTRA\n-i ./wheels"])
+def test_an_extra_index_that_pip_ignores_is_rejected(laptop, extra, lines):
+    index = f"-i {laptop.url}/company"
+    lines = lines.replace("EXTRA", f"--extra-index-url {extra.replace('//', '//ada:hush@')}").replace("INDEX", index)
+    laptop.write({"requirements.txt": f"{lines}\nrates", "base.txt": index})
+    with pytest.raises(ClientError, match=f"--extra-index-url {extra} before --index-url"):
+        laptop.output()
+
+
+def test_an_extra_index_that_is_repeated_after_the_index_is_used(laptop, extra):
+    option = f"--extra-index-url {laptop.url}/company"
+    laptop.write({"requirements.txt": f"{option}\n-i {extra}\n{option}\nrates"})
+    assert laptop.output() == "3.0"
 
 
 @pytest.mark.parametrize(
