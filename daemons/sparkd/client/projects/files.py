@@ -181,9 +181,9 @@ class _Selector:
         return tuple(ignore_rules.read_ignore_file(path, base, self._ignores_case, self._notice) for path in paths if path.is_file())
 
     def _record_git_listed_paths(self, names: list[str] | None) -> bool:
-        """Record a result of `git ls-files`, and return whether the command succeeded."""
+        """Record a result of `git ls-files`, and return whether git is installed."""
         if names is None:
-            self._notice(f"warning: `git ls-files` fails in {self._root}, so tracked files that .gitignore matches are left out.")
+            self._notice(f"warning: git is not installed, so tracked files in {self._root} that .gitignore matches are left out.")
             return False
         for name in names:
             self._git_names.update(self._normalize_path(path) for path in (Path(name), *Path(name).parents))

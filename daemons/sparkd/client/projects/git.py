@@ -7,17 +7,23 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from .errors import BuildError
+
 #: git sets these variables for hooks. With GIT_DIR, git treats the current directory as the top, and skips the outer ignore files.
 _REPOSITORY_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR")
 _SUBMODULE_MODE = "160000"
+
+
+def _run_git_process(directory: Path, *arguments: str) -> subprocess.CompletedProcess[bytes]:
+    environment = {name: value for name, value in os.environ.items() if name not in _REPOSITORY_VARIABLES}
+    return subprocess.run(["git", *arguments], cwd=directory, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
 
 
 def _run_git(directory: Path, *arguments: str) -> str | None:
     """Return git's output, or None if git is missing or fails."""
     if not shutil.which("git"):
         return None
-    environment = {name: value for name, value in os.environ.items() if name not in _REPOSITORY_VARIABLES}
-    result = subprocess.run(["git", *arguments], cwd=directory, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    result = _run_git_process(directory, *arguments)
     return None if result.returncode else os.fsdecode(result.stdout).rstrip("\n")
 
 
@@ -43,12 +49,15 @@ def find_exclude_file(top: Path) -> Path:
 
 
 def list_tracked_files(directory: Path) -> list[str] | None:
-    """Return the tracked files, including those of submodules, or None if git fails."""
+    """Return the tracked files, including those of submodules, or None if git is missing. Raises BuildError."""
     return _list_files(directory, "--recurse-submodules")
 
 
 def list_untracked_files(directory: Path) -> list[str] | None:
-    """Return the untracked files that are not ignored, or None if git fails. git enters neither links nor other repositories."""
+    """Return the untracked files that are not ignored, or None if git is missing. Raises BuildError.
+
+    git enters neither links nor other repositories.
+    """
     return _list_files(directory, "--others", "--exclude-standard")
 
 
@@ -59,8 +68,18 @@ def list_submodules(top: Path) -> frozenset[Path]:
 
 
 def _list_files(directory: Path, *options: str) -> list[str] | None:
-    output = _run_git(directory, "ls-files", "-z", *options)
-    return None if output is None else output.split("\0")[:-1]
+    if not shutil.which("git"):
+        return None
+    if find_work_tree_root(directory.resolve()) is None:  # A link leads out of the repository, so git tracks no file there.
+        return []
+    result = _run_git_process(directory, "ls-files", "-z", *options)
+    if result.returncode:
+        message = result.stderr.decode(errors="replace").strip() or f"exit code {result.returncode}"
+        raise BuildError(
+            f"Cannot select the files to upload, because `git ls-files` failed in {directory}. "
+            f"Fix the error, or submit a copy of the project without .git. git reported:\n{message}"
+        )
+    return os.fsdecode(result.stdout).split("\0")[:-1]
 
 
 def describe_head_commit(directory: Path) -> str:

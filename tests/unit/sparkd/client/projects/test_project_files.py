@@ -7,6 +7,7 @@ import pytest
 from project_jobs import run, tree
 from random_budget import scale_to_budget
 
+from sparkd.client.projects.errors import BuildError
 from sparkd.client.projects.files import select_files
 
 DIRECTORIES = ("", "data/", "data/raw/", "src/", "src/data/", "src/data/src/", "my logs/")
@@ -115,3 +116,15 @@ def test_an_exception_in_sparkdignore_does_not_upload_ignored_directories_outsid
     rules = {".gitignore": "private/\n*.csv", ".sparkdignore": "!a.csv"}
     tree(tmp_path, rules | dict.fromkeys(("a.csv", "private/key.pem", "private/deep/key.pem"), ""))
     assert selected(tmp_path, is_project=True) - set(rules) == {"a.csv"}
+
+
+def test_a_failure_of_git_is_an_error_with_its_message(root):
+    tree(root, {".git/index": "damaged"})
+    with pytest.raises(BuildError, match=r"(?s)`git ls-files` failed.*fatal: .*index"):
+        selected(root, is_project=True)
+    assert selected(root, is_project=False) == set(FILES)
+
+
+def test_a_project_behind_a_link_that_leaves_the_repository_is_uploaded(root, tmp_path):
+    (root / "link").symlink_to(tree(tmp_path / "outside", {"a.py": ""}))
+    assert selected(root / "link", is_project=True) == {"a.py"}
