@@ -17,7 +17,7 @@ manifests           pyproject.toml, uv.toml, setup.py, setup.cfg and a script's 
 requirements_file   pip's format
 pylock              packages and their files, in the format that uv resolves to and installs from
 ignore_rules        .gitignore and .sparkdignore
-secret_files        the environment files and token files that are not uploaded
+secret_files        the environment files, token files and private keys that are not uploaded
 documents, urls     text, TOML and URLs
 
 The environment of a build:

@@ -18,7 +18,7 @@ from types import MappingProxyType
 from . import git, ignore_rules
 from .ignore_rules import SPARKDIGNORE, IgnoreFile, is_excluded_by_ignore_files
 from .placeholders import find_placeholders
-from .secret_files import NO_SECRETS, SecretFiles, describe_omitted_secret_file, is_env_file
+from .secret_files import NO_SECRETS, SecretFiles, describe_omitted_secret_file, is_env_file_name, looks_like_secret
 
 NEVER_UPLOADED = frozenset((".git", ".hg", ".svn", "__pycache__"))
 #: A directory with one of these entries is a virtual environment or a conda environment.
@@ -35,6 +35,8 @@ class Files:
     root: Path
     paths: Mapping[str, Path]
     ignored: tuple[str, ...]
+    #: The files that are left out only because they look like secrets.
+    withheld: tuple[str, ...]
     outputs: tuple[str, ...]
     sparkdignore_files: tuple[IgnoreFile, ...]
 
@@ -63,23 +65,38 @@ def select_working_dir_files(
 ) -> dict[str, Path]:
     """Return the files that --working-dir uploads, and report what is left out. Raises BuildError, OSError."""
     files = select_files(root, notice, outputs, is_project=False, secrets=secrets)
-    report_ignored_files(files.ignored, files.paths, notice)
+    report_omitted_files(files, files.paths, notice)
     return dict(files.paths)
 
 
-def report_ignored_files(ignored: Iterable[str], uploaded: Collection[str], notice: Callable[[str], None]) -> None:
-    """Print one line with the ignored names. It starts with those that a job most likely needs."""
-    names = [_replace_invalid_unicode(name) for name in ignored if name not in uploaded and not CLUTTER.search(name)]
-    if not names:
-        return
-    names.sort(key=_ignored_name_sort_key)
+def report_omitted_files(files: Files, uploaded: Collection[str], notice: Callable[[str], None]) -> None:
+    """Print one line with the ignored names, and one line with all files that look like secrets."""
+    ignored = [_replace_invalid_unicode(name) for name in files.ignored if name not in uploaded and not CLUTTER.search(name)]
+    if ignored:
+        notice(_describe_ignored_files(ignored))
+    if files.withheld:
+        notice(_describe_withheld_files(files.withheld))
+
+
+def _describe_withheld_files(withheld: Iterable[str]) -> str:
+    names = [_replace_invalid_unicode(name) for name in withheld]
+    text = f"Left out as possible secrets: {', '.join(names)}. To upload such a file, add a line such as !{names[0]} to .sparkdignore."
+    env_files = [name for name in names if is_env_file_name(Path(name).name)]
+    if env_files:
+        text += f" To pass only the variables, use --env-file {env_files[0]}."
+    return text
+
+
+def _describe_ignored_files(ignored: Iterable[str]) -> str:
+    """Return a message that starts with the names that a job most likely needs."""
+    names = sorted(ignored, key=_ignored_name_sort_key)
     text = f"Left out as ignored: {', '.join(names[:MAX_REPORTED_NAMES])}"
     if len(names) > MAX_REPORTED_NAMES:
         text += f" and {len(names) - MAX_REPORTED_NAMES} more"
     text += f". To upload such a file, add a line such as !{names[0]} to .sparkdignore."
     if _may_be_env_file(names[0]):
         text += f" To pass only the variables, use --env-file {names[0]}."
-    notice(text)
+    return text
 
 
 def _ignored_name_sort_key(name: str) -> tuple[bool, bool, bool, int]:
@@ -144,13 +161,21 @@ class _Selector:
         self._submodules = git.list_submodules(self._top) if self._top and is_project else frozenset()
         self._git_names: set[str] = set()  # These are the files that git lists, and their directories.
         self._sparkdignore_files: list[IgnoreFile] = []
+        self._withheld: list[str] = []
         self._paths = _find_output_directories(root, outputs)
 
     def select_files_to_upload(self) -> Files:
         scope = self._read_enclosing_ignore_rules()
         self._sparkdignore_files += scope.sparkdignore_rules
         ignored = self._walk_directory(self._root, scope)
-        return Files(self._root, MappingProxyType(self._paths), tuple(ignored), self._outputs, tuple(self._sparkdignore_files))
+        return Files(
+            root=self._root,
+            paths=MappingProxyType(self._paths),
+            ignored=tuple(ignored),
+            withheld=tuple(self._withheld),
+            outputs=self._outputs,
+            sparkdignore_files=tuple(self._sparkdignore_files),
+        )
 
     def _read_enclosing_ignore_rules(self) -> _Scope:
         """Query git, and read the rules of the user and of the enclosing repository, which often exclude files with secrets."""
@@ -210,16 +235,14 @@ class _Selector:
                 name += "/"
             evaluate = self._evaluate_project_entry if self._is_project else self._evaluate_working_dir_entry
             is_selected, entry_scope = evaluate(path, scope)
-            if is_env_file(path) and not any(file.has_exception_for_env_file(path) for file in scope.rules):
-                is_selected = False
-            if (is_selected or is_env_file(path)) and self._secrets.is_secret_file(path):
+            if (is_selected or is_env_file_name(path.name)) and self._secrets.is_secret_file(path):
                 self._notice(describe_omitted_secret_file(_replace_invalid_unicode(name)))
+            elif not is_selected:
+                ignored += self._select_exceptions_below_ignored(name, path, entry_scope)
+            elif looks_like_secret(path) and not any(file.has_exception_for_secret(path) for file in scope.rules):
+                self._withheld.append(name)
             else:
-                ignored += (
-                    self._add_selected_entry(name, path, entry_scope)
-                    if is_selected
-                    else self._select_exceptions_below_ignored(name, path, entry_scope)
-                )
+                ignored += self._add_selected_entry(name, path, entry_scope)
         return ignored
 
     def _evaluate_project_entry(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:

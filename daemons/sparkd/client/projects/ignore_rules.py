@@ -17,6 +17,7 @@ SPARKDIGNORE = ".sparkdignore"
 #: include an ignored data/.env. This impossible last component is appended to both patterns and paths, which prevents such matches.
 _END = "/\0"
 _TRAILING_SPACES = re.compile(r"(?<!\\) +$")
+_WILDCARD = re.compile(r"(?<!\\)[*?[]")
 #: These patterns are valid in git's syntax, but do not match what their author means. Each has its remedy.
 _TYPOS = (
     (re.compile(r"\s#"), "Put the comment on a line of its own."),
@@ -39,16 +40,16 @@ class IgnoreFile:
     for_directories: GitIgnoreSpec
     #: Whether any pattern starts with `!`.
     has_exceptions: bool
-    #: The patterns that start with `!` and name an environment file. A general pattern such as `!*` does not include such a file.
-    env_file_exceptions: GitIgnoreSpec
+    #: The patterns that start with `!` and can include a file with secrets. A general pattern such as `!*` or `!*.json` cannot.
+    secret_exceptions: GitIgnoreSpec
 
     def excludes_path(self, path: Path, is_directory: bool) -> bool | None:
         """Return whether the last matching pattern excludes an entry, or None if no pattern matches."""
         return self._match_patterns(self.for_directories if is_directory else self.for_files, path)
 
-    def has_exception_for_env_file(self, path: Path) -> bool:
-        """Return whether a pattern such as `!.env` includes a file."""
-        return path.is_relative_to(self.base) and self._match_patterns(self.env_file_exceptions, path) is False
+    def has_exception_for_secret(self, path: Path) -> bool:
+        """Return whether a pattern such as `!.env` or `!key.pem` includes a file."""
+        return path.is_relative_to(self.base) and self._match_patterns(self.secret_exceptions, path) is False
 
     def _match_patterns(self, patterns: GitIgnoreSpec, path: Path) -> bool | None:
         name = path.relative_to(self.base).as_posix() + _END
@@ -86,12 +87,16 @@ def read_ignore_file(path: Path, base: Path, ignores_case: bool, notice: Callabl
         for_files=_compile_patterns(pattern for pattern in patterns if not pattern.endswith("/")),
         for_directories=_compile_patterns(pattern.removesuffix("/") for pattern in patterns),
         has_exceptions=any(pattern.startswith("!") for pattern in patterns),
-        env_file_exceptions=_compile_patterns(filter(_is_env_file_exception, patterns)),
+        secret_exceptions=_compile_patterns(filter(_is_secret_exception, patterns)),
     )
 
 
-def _is_env_file_exception(pattern: str) -> bool:
-    return pattern.startswith("!") and ".env" in pattern.rpartition("/")[2].lower()
+def _is_secret_exception(pattern: str) -> bool:
+    """Return whether a pattern includes files by a name that has no wildcard or contains .env."""
+    name = pattern.rpartition("/")[2].lower()
+    if not pattern.startswith("!") or not name:
+        return False
+    return ".env" in name or not _WILDCARD.search(name)
 
 
 def _find_typos(path: Path, text: str) -> Iterator[str]:

@@ -21,7 +21,7 @@ from .files import select_files
 from .platforms import PROVIDED, Platform
 from .pylock import Package
 from .requirements_file import parse_requirements
-from .secret_files import describe_omitted_secret_file, is_env_file
+from .secret_files import describe_omitted_secret_file, looks_like_secret
 from .tools import WITHOUT_COMPILER, Tools
 from .values import BuiltDirectory, Installation, Project, Resolution
 
@@ -72,16 +72,16 @@ def build_and_install_directory(source: Path, tools: Tools) -> BuiltDirectory:
     wheel = next(output.glob("*.whl"))
     _reject_compiled_packages(list_distributions(wheel))
     installed = _install_into_new_directory(str(source), ["--no-cache", "--no-config", str(wheel)], tools)
-    _remove_env_files(installed, source, tools)
+    _remove_apparent_secrets(installed, source, tools)
     return BuiltDirectory(source, installed)
 
 
-def _remove_env_files(installed: Path, source: Path, tools: Tools) -> None:
-    """Delete the files such as .env that a build has copied, unless an ignore file of `source` includes them."""
-    copies = {name: path for name, path in list_installed_files(installed).items() if is_env_file(path)}
+def _remove_apparent_secrets(installed: Path, source: Path, tools: Tools) -> None:
+    """Delete the files such as .env or private keys that a build has copied, unless an ignore file of `source` includes them."""
+    copies = {name: path for name, path in list_installed_files(installed).items() if looks_like_secret(path)}
     if not copies:
         return
-    included = list(filter(is_env_file, select_files(source, lambda _: None, is_project=True).paths.values()))
+    included = list(filter(looks_like_secret, select_files(source, lambda _: None, is_project=True).paths.values()))
     for name, path in copies.items():
         if not any(filecmp.cmp(path, original, shallow=False) for original in included):
             path.unlink()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import os
 import re
 from collections.abc import Iterable
@@ -10,16 +11,39 @@ from pathlib import Path
 
 from ...shared import text_files
 
-#: Matches .env, its variants such as .env.local and .env-prod, an editor's backup .env~, and direnv's .envrc.
-_ENV_FILE = re.compile(r"\.env(rc)?([._~-].*)?")
-#: A file such as .env.example shows the names of the variables, and has no secrets.
-_TEMPLATE = re.compile(r".*[._-](example|sample|template|dist)")
+#: Matches .env, its variants such as .env.local, .env-prod and prod.env, an editor's backup .env~, and direnv's .envrc.
+_ENV_FILE = re.compile(r"\.env(rc)?([._~-].*)?|.+\.env~?")
+#: A file such as .env.example or example.env shows the names of the variables, and has no secrets.
+_TEMPLATE = re.compile(r"(.*[._-])?(example|sample|template|dist)(\.env)?")
+#: Matches the files with logins, and the default names of SSH's private keys.
+_CREDENTIALS_FILE = re.compile(r"\.netrc|\.pypirc|id_(rsa|dsa|ecdsa|ed25519)(_sk)?")
+#: Matches a private key of OpenSSL, OpenSSH, PGP or PuTTY at the start of a line, or in a service account's JSON file.
+_PRIVATE_KEY = re.compile(rb'(?m)(^|"private_key"\s*:\s*")-----BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)?-----|^PuTTY-User-Key-File-')
+#: A larger file is data, even if it quotes a key. A key with its chain of certificates has a few KiB.
+_KEY_FILE_LIMIT = 64 * 1024
 
 
-def is_env_file(path: Path) -> bool:
-    """Return whether a file is named like .env or .env.production. It is uploaded only if an ignore file includes it."""
-    name = path.name.lower()
-    return bool(_ENV_FILE.fullmatch(name)) and not _TEMPLATE.fullmatch(name) and path.is_file()
+def is_env_file_name(name: str) -> bool:
+    """Return whether a file name is like .env, .env.production or prod.env."""
+    return bool(_ENV_FILE.fullmatch(name.lower())) and not _TEMPLATE.fullmatch(name.lower())
+
+
+def looks_like_secret(path: Path) -> bool:
+    """Return whether a path is an environment file, a file with logins, or a private key. Raises OSError.
+
+    Such a file is uploaded only if an ignore file names it.
+    """
+    if not path.is_file():
+        return False
+    return is_env_file_name(path.name) or bool(_CREDENTIALS_FILE.fullmatch(path.name.lower())) or _contains_private_key(path)
+
+
+def _contains_private_key(path: Path) -> bool:
+    # A Python module is a part of the program, even if it embeds a key.
+    if path.suffix == ".py" or path.stat().st_size > _KEY_FILE_LIMIT or not os.access(path, os.R_OK):
+        return False
+    content = text_files.read_first_bytes(path, _KEY_FILE_LIMIT).removeprefix(codecs.BOM_UTF8)
+    return bool(_PRIVATE_KEY.search(content))
 
 
 @dataclass(frozen=True, repr=False)

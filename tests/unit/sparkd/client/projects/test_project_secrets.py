@@ -106,12 +106,15 @@ def test_a_build_does_not_copy_the_files(laptop, options, directory):
     """The module is in `lib`, so the names of the installed files differ from those of their sources."""
     files = pyproject(name="rates", more=f'{BUILT}[tool.uv.build-backend]\nmodule-root = "lib"')
     files |= {"lib/rates/__init__.py": "VERSION = 7", "lib/rates/prod.vars": SECRET, "lib/rates/.env": "A=hush"}
+    files["lib/rates/key.pem"] = "-----BEGIN PRIVATE KEY-----\nhush\n-----END PRIVATE KEY-----\n"
     tree(laptop.root / directory, files)
     laptop.write({"requirements.txt": f"./{directory}"})
     options = (*options, "--env-file", f"{directory}/lib/rates/prod.vars")
     assert laptop.output(*options) == "7" and not leaked(laptop)
     tree(laptop.root / directory, {".sparkdignore": "!.env"})
     assert laptop.output(*options) == "7" and leaked(laptop) == {".env"}
+    tree(laptop.root / directory, {".sparkdignore": "!key.pem"})
+    assert laptop.output(*options) == "7" and leaked(laptop) == {"key.pem"}
 
 
 def test_a_local_wheel_loses_the_file_although_its_archive_is_cached(laptop):

@@ -1,0 +1,74 @@
+"""Private keys and files with logins are selected for an upload only if an ignore file names them."""
+
+import json
+
+import pytest
+from project_jobs import run, tree
+
+from sparkd.client.projects.files import report_omitted_files, select_files
+
+both_options = pytest.mark.parametrize("is_project", [True, False], ids=["project", "working-dir"])
+
+
+def pem(label):
+    return f"-----BEGIN {label}-----\nZHVtbXk=\n-----END {label}-----\n"
+
+
+SECRET = {
+    **dict.fromkeys(("prod.env", "conf/Orders.ENV", "prod.env~", ".netrc", ".pypirc", "id_ed25519", "ssh/id_rsa"), "A=1"),
+    "key.pem": pem("PRIVATE KEY"),
+    "deploy": pem("OPENSSH PRIVATE KEY"),
+    "windows.key": "\ufeff" + pem("RSA PRIVATE KEY").replace("\n", "\r\n"),
+    "snowflake.p8": pem("ENCRYPTED PRIVATE KEY"),
+    "certs/client.pem": pem("CERTIFICATE") + pem("EC PRIVATE KEY"),
+    "signing.asc": pem("PGP PRIVATE KEY BLOCK"),
+    "sftp.ppk": "PuTTY-User-Key-File-3: ssh-ed25519\n",
+    "credentials.json": json.dumps({"type": "service_account", "private_key": pem("PRIVATE KEY")}, indent=2),
+    "shop-4f2a.json": json.dumps({"private_key": pem("PRIVATE KEY")}, separators=(",", ":")),
+}
+HARMLESS = {
+    **dict.fromkeys(("example.env", "prod.sample.env", "prod.env.example", "settings.env.py", "id_rsa.pub", "old.env/notes"), "A=1"),
+    "ca.pem": pem("CERTIFICATE"),
+    "public.key": pem("PUBLIC KEY"),
+    "schemas/credentials.json": json.dumps({"private_key": "string"}),
+    "README.md": "The key starts with `-----BEGIN PRIVATE KEY-----`.",
+    "fixtures.py": f'KEY = """\n{pem("PRIVATE KEY")}"""',
+    "corpus.txt": pem("PRIVATE KEY") + "text\n" * 20_000,
+}
+
+
+def select(root, is_project):
+    """Return the selected files, and the messages for the user."""
+    notices = []
+    files = select_files(root, notices.append, is_project=is_project)
+    report_omitted_files(files, files.paths, notices.append)
+    return files.paths.keys() & {*SECRET, *HARMLESS}, "\n".join(notices)
+
+
+@pytest.fixture
+def root(tmp_path):
+    run("sh", "-c", "git init && git add --force .", cwd=tree(tmp_path, SECRET | HARMLESS))
+    return tmp_path
+
+
+@both_options
+def test_tracked_secrets_are_left_out_and_all_named(root, is_project):
+    names, notices = select(root, is_project)
+    assert names == HARMLESS.keys()
+    assert [name for name in SECRET if name not in notices] == []
+    assert "!.netrc to .sparkdignore" in notices and "--env-file conf/Orders.ENV" in notices
+
+
+@both_options
+@pytest.mark.parametrize(
+    ("patterns", "included"),
+    [
+        ("!*\n!*.pem\n!*.json\n!certs/\n!certs\n!certs/**\n!key.pem/", ()),
+        ("!key.pem\n!/.netrc\n!**/client.pem\n!*.env", ("key.pem", ".netrc", "certs/client.pem", "prod.env")),
+        ("\n".join(f"!{name}" for name in SECRET), SECRET),
+    ],
+    ids=["general", "some", "all"],
+)
+def test_only_a_pattern_that_names_a_secret_includes_it(root, is_project, patterns, included):
+    tree(root, {".sparkdignore": patterns})
+    assert select(root, is_project)[0] == {*HARMLESS, *included}
