@@ -146,8 +146,12 @@ def find_non_placeholder_file(path: Path) -> Path | None:
 
 def fetch_files(
     client: Client, driver_id: str, targets: Mapping[str, Path], overwrite: bool, notice: Notice, attempt: int | None = None
-) -> None:
-    """Download each named path to its target. Either all targets are replaced, or none is. Raises ClientError, OSError."""
+) -> bool:
+    """Download each named path to its target. Either all targets are replaced, or none is. Raises ClientError, OSError.
+
+    Return False if a copy lacks entries that cannot be fetched.
+    """
+    is_complete = True
     with contextlib.ExitStack() as temporary, contextlib.ExitStack() as rollback:
         staged, messages = {}, []
         for name, target in targets.items():
@@ -165,6 +169,7 @@ def fetch_files(
                 if find_non_placeholder_file(target) or not files:
                     raise ClientError(f"{why} {remedy}, or get the other files with `sparkd fetch --to NEW_DIRECTORY`.")
                 messages.append(f"warning: {why}")
+                is_complete = False
             _copy_placeholder_files(name, target, staged[target] / "new", overwrite)
             messages.append(f"Fetched {files} file{'' if files == 1 else 's'} ({format_byte_size(size)}) to {target}")
         for target, directory in staged.items():
@@ -178,6 +183,7 @@ def fetch_files(
         rollback.pop_all()
     for message in messages:
         notice(message)
+    return is_complete
 
 
 def _copy_placeholder_files(name: str, target: Path, fetched: Path, overwrite: bool) -> None:

@@ -117,6 +117,21 @@ def test_a_directory_without_its_uploads_does_not_replace_local_files(sparkd, cl
     assert set(files(tmp_path)) == {"data/input", "data/result"}
 
 
+def test_the_files_of_a_failed_job_give_exit_code_1_and_replace_nothing(sparkd, tmp_path):
+    (tmp_path / "out").write_text("complete\n")
+    driver = driver_of(sparkd(*job("echo half >out; exit 7"), code=7))
+    assert "--to NEW_DIRECTORY" in sparkd("fetch", driver, "out", "--overwrite", code=1).err
+    assert "may be incomplete" in sparkd("fetch", driver, "out", "--to", "failed", code=1).err
+    assert files(tmp_path) == {"out": "complete\n", "failed/out": "half\n"}
+    assert sparkd("fetch", driver).out == "out\n"
+
+
+def test_a_copy_without_its_links_gives_exit_code_1(sparkd, tmp_path):
+    driver = driver_of(sparkd(*job("mkdir out; echo 1 >out/a; ln -s .. out/up")))
+    assert "out has special files" in sparkd("fetch", driver, "out", code=1).err
+    assert files(tmp_path) == {"out/a": "1\n"}
+
+
 def test_a_listing_waits_for_the_workers_cleanup(sparkd, cluster, tmp_path):
     (tmp_path / "input").write_text("1")
     driver = driver_of(sparkd(*job("touch result")))
