@@ -6,6 +6,7 @@ import argparse
 import contextlib
 import json
 import os
+import re
 import sys
 import time
 from collections.abc import Iterable, Iterator, Sequence
@@ -158,8 +159,14 @@ def format_local_time(value: object) -> str:
 
 
 def print_json(value: object) -> None:
-    """Print a value as JSON on stdout."""
-    print(json.dumps(value, indent=1, ensure_ascii=sys.stdout.encoding not in ("utf-8", "UTF-8", None)))
+    """Print a value as JSON on stdout. Unprintable characters are escaped, because they could control the terminal or reorder its text."""
+    text = json.dumps(value, indent=1, ensure_ascii=sys.stdout.encoding not in ("utf-8", "UTF-8", None))
+    print(re.sub(r"[^\n -~]", _escape_unless_printable, text))
+
+
+def _escape_unless_printable(match: re.Match[str]) -> str:
+    character = match[0]
+    return character if character.isprintable() else json.dumps(character).strip('"')
 
 
 def format_table(head: Sequence[str], rows: Sequence[Sequence[object]]) -> str:

@@ -19,6 +19,7 @@ from sparkd import cli
 from sparkd.client import access as client_access
 from sparkd.client import rest as client
 from sparkd.client.rest import wait_until_ended
+from sparkd.commands.common import print_json
 from sparkd.config.files import FileProblem
 from sparkd.core.events import RegisterApplication, UnregisterApplication, WorkerRegistered
 from sparkd.core.values import ApplicationDescription
@@ -148,6 +149,15 @@ def test_tables(capsys: Captured) -> None:
         assert capsys.readouterr().out
         assert cli.run(["kill", driver, "driver-none", *argv]) == 1
         assert [line.split(":")[0] for line in capsys.readouterr().out.splitlines()] == [driver, "driver-none"]
+
+
+@pytest.mark.parametrize("character", ["\x1b", "\x7f", "\x9b", "\u202e", "\u2028", "\U000e0041", "\udc80"], ids=ascii)
+def test_json_escapes_only_unprintable_characters(capsys: Captured, character: str) -> None:
+    value = {f"key{character}": f"größe\\{character}日本"}
+    print_json(value)
+    out = capsys.readouterr().out
+    assert json.loads(out) == value
+    assert character not in out and "größe" in out and "日本" in out
 
 
 def test_long_name_widens_only_its_own_row(capsys: Captured) -> None:
