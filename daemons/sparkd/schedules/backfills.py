@@ -120,7 +120,7 @@ def remove_pending_times(schedule: Schedule, request: Request, times: list[int],
 
     For --failed, each pending run counts, because it will replace the failure.
     """
-    pending = set()
+    pending: set[int] = set()
     for backfill in schedule.backfills:
         if request.failed or backfill.arguments == request.arguments:
             pending.update(backfill.times_s)

@@ -28,7 +28,8 @@ from cluster_helpers import leading
 from ensemble import Ensemble
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
-from polling import is_running, until
+from polling import until
+from shifted_clock import shifted_clock
 
 from sparkd.client.rest import Client, Refused
 from sparkd.coordination import records
@@ -217,35 +218,16 @@ def test_corrupt_files_in_a_recovery_directory_are_quarantined_and_reported(clus
         assert all(driver in page(f"http://127.0.0.1:{leader.web}/") for driver in damage)
 
 
-@pytest.fixture
-def faketime_files() -> Iterator[None]:
-    """Remove the shared memory that libfaketime leaves when a process is killed. The names end with the process's PID."""
-    earlier = set(Path("/dev/shm").glob("*faketime_*"))
-    yield
-    for path in set(Path("/dev/shm").glob("*faketime_*")) - earlier:
-        if not is_running(int(path.name.rpartition("_")[2])):
-            path.unlink()
-
-
-@pytest.mark.usefixtures("faketime_files")
 def test_wall_clock_jumps_affect_neither_the_leader_nor_drivers(tmp_path: Path) -> None:
-    library = next(iter([*Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")]), None)
-    if library is None:
-        pytest.skip("no libfaketime (Debian: libfaketime)")
-    jump = tmp_path / "jump"
-    jump.write_text("+0")
-    faked = {
-        "LD_PRELOAD": str(library),
-        "FAKETIME_TIMESTAMP_FILE": str(jump),
-        "FAKETIME_NO_CACHE": "1",
-        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-    }
-    with LocalCluster(tmp_path / "c", masters=2, workers=1, recovery="filesystem", environ=environment(faked)) as cluster:
+    with (
+        shifted_clock(tmp_path) as clock,
+        LocalCluster(tmp_path / "c", masters=2, workers=1, recovery="filesystem", environ=environment(clock.variables)) as cluster,
+    ):
         driver = cluster.submit("sleep", "600", supervise=True)
         cluster.wait_driver(driver, "RUNNING")
         leader, ids = leading(cluster).name, [driver]
         for offset in ("+400d", "-30y", "+0"):
-            jump.write_text(offset)
+            clock.set_offset(offset)
             time.sleep(1.5)  # Let heartbeats, lease renewals and deadlines occur.
             ids.append(cluster.submit("true"))
             assert cluster.wait_driver(ids[-1], "FINISHED")["attempt"] == 1

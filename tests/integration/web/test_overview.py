@@ -95,7 +95,7 @@ def test_a_double_click_a_reload_and_a_second_tab_start_one_run(page: Page, brow
     with browser.browser.new_page(java_script_enabled=False) as stale:
         for tab in (page, stale):
             tab.goto(url)
-        page.get_by_role("table", name="Runs").get_by_role("button", name="Repeat").click()
+        page.get_by_role("button", name="Repeat").click()
         with page.expect_navigation():
             page.locator("#kill-yes").dblclick()
         page.reload()
@@ -112,7 +112,7 @@ def test_repeating_a_written_date_shows_the_target_and_the_command(page: Page, w
     world.drivers()[0].writes = Writes(targets=(target,))
     page.set_viewport_size({"width": 390, "height": 740})
     page.goto(f"{world.leader.address().web_ui}/schedule/?name=nightly")
-    confirm(page, page.get_by_role("table", name="Runs").get_by_role("button", name="Repeat"))
+    confirm(page, page.get_by_role("button", name="Repeat"))
     expect(page.get_by_role("main")).to_contain_text(target)
     expect(page.get_by_role("main")).to_contain_text(f"sparkd schedule run nightly --for {time_of('02:00')} --repeat-writes")
     assert page.evaluate(CLIPPED) == [] and len(world.drivers()) == 1
