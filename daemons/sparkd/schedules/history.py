@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from dataclasses import replace
 
 from ..core import measurements
@@ -9,7 +10,7 @@ from ..core.cluster import Cluster
 from ..core.entities import Driver
 from ..core.schedule_records import Peak, Result, Schedule, Span
 from ..core.states import DriverState
-from . import cron, ledger, outbox, submission, written_dates
+from . import cron, ledger, limits, outbox, submission, written_dates
 
 #: The history has at most this many results. `prune_results` has their priorities.
 MAX_RESULTS = 60
@@ -79,17 +80,20 @@ def span_to_result(span: Span) -> Result:
 
 def list_failures(schedule: Schedule) -> list[Result]:
     """Return the ledger's failures in order of time. A time has its newest run if the history has that run, and is otherwise in a range."""
-    newest_runs = _index_newest_ended_runs(schedule)
+    return list(_list_failures(schedule.cron, schedule.time_zone, schedule.ledger, schedule.results))
+
+
+# Each refresh of the web UI and each scrape of the metrics lists the failures of all schedules, which rarely change.
+@functools.lru_cache(maxsize=2 * limits.MAX_SCHEDULES)
+def _list_failures(expression: str, zone: str, spans: tuple[Span, ...], results: tuple[Result, ...]) -> list[Result]:
+    schedule = Schedule("", expression, zone, {}, ledger=spans)
+    newest_runs = {result.scheduled_s: result for result in results if result.state and result.driver_id}
     failures = []
     for span in ledger.select_failures(schedule):
         times = [unix_s for unix_s in newest_runs if span.first_s <= unix_s <= span.last_s] if span.state == ledger.FAILED else []
         failures += [newest_runs[unix_s] for unix_s in times]
         failures += map(span_to_result, ledger.remove_times(schedule, span, times))
     return sorted(failures, key=lambda result: result.scheduled_s)
-
-
-def _index_newest_ended_runs(schedule: Schedule) -> dict[int, Result]:
-    return {result.scheduled_s: result for result in schedule.results if result.state and result.driver_id}
 
 
 def prune_results(schedule: Schedule) -> Schedule:

@@ -44,7 +44,7 @@ POST = """([action, fields]) => fetch(`/schedule/nightly/${action}`, {method: "P
 
 
 class Team:
-    """The cluster with the schedule `nightly` of the user ci. Its occurrence for night N is 12 hours before the time of `pass_nights(N)`."""
+    """A cluster with the schedule `nightly` of the user ci. Night N is 12 hours before the time that `pass_nights(N)` sets."""
 
     def __init__(self, directory: Path, browser: BrowserContext, stack: contextlib.ExitStack) -> None:
         self.directory = directory

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import math
 import statistics
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
@@ -30,7 +30,7 @@ FETCHED_CAUSES = 5
 AXIS_LABELS = 6
 #: The height of the shortest bar, in percent. A run that failed at once must stay visible.
 MIN_BAR_PERCENT = 4.0
-#: The pages count this many unrepaired times, because counting a year of minutes would block the leader.
+#: The pages count this many times, because counting a year of minutes would block the leader.
 COUNTED_TIMES = 100
 
 
@@ -47,21 +47,20 @@ def latest_run(status: Status) -> Run | None:
     return latest
 
 
-def describe_failure_count(schedule: Schedule, status: Status) -> str:
-    """Return the number of times that need attention, such as "1 time" or "more than 100 times"."""
+def describe_time_count(schedule: Schedule, runs: Iterable[Run]) -> str:
+    """Return the number of times in some runs and ranges, such as "1 time" or "more than 100 times"."""
     count = 0
-    for failure in status.failures:
-        count += 1 if failure.first_missed_time is None else _count_times_in_range(schedule, failure, COUNTED_TIMES + 1 - count)
+    for run in runs:
+        count += 1 if run.first_missed_time is None else _count_times_in_range(schedule, run.first_missed_time, run.scheduled_time)
         if count > COUNTED_TIMES:
             return f"more than {COUNTED_TIMES} times"
     return "1 time" if count == 1 else f"{count} times"
 
 
-def _count_times_in_range(schedule: Schedule, failure: Run, limit: int) -> int:
-    first_s = int(datetime.fromisoformat(failure.first_missed_time or failure.scheduled_time).timestamp())
-    span = Span(first_s, scheduled_time_ms(failure) // 1000, failure.state)
+def _count_times_in_range(schedule: Schedule, first_time: str, last_time: str) -> int:
+    first_s, last_s = (int(datetime.fromisoformat(time).timestamp()) for time in (first_time, last_time))
     with contextlib.suppress(cron.CronError):
-        return len(list(islice(ledger.iterate_times(schedule, span), limit)))
+        return len(list(islice(ledger.iterate_times(schedule, Span(first_s, last_s, "")), COUNTED_TIMES + 1)))
     return 2  # The schedule is blocked, and only the ends of the range are known.
 
 
@@ -154,7 +153,7 @@ class History:
     scale_ms: int
     median_ms: int | None
     succeeded: int
-    ended: int
+    ended: str
     failures: Sequence[FailureRow]
     failure_count: str
     run_now: RunForm | None
@@ -201,9 +200,9 @@ def build_run_history(cluster: Cluster, status: Status, causes: FailureCauses, n
         scale_ms,
         median_ms=int(statistics.median(durations)) if durations else None,
         succeeded=sum(run.state == DriverState.FINISHED for run in newest_ended.values()),
-        ended=sum(_count_times_in_range(schedule, run, COUNTED_TIMES) for run in newest_ended.values()),
+        ended=describe_time_count(schedule, newest_ended.values()),
         failures=failures,
-        failure_count=describe_failure_count(schedule, status),
+        failure_count=describe_time_count(schedule, status.failures),
         run_now=_build_run_now_form(cluster, status, now_ms),
     )
 
