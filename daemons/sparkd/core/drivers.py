@@ -22,6 +22,7 @@ from . import (
     memory_limits,
     memory_sizes,
     replacement,
+    requests,
     stale_restore,
     uploads,
     writes,
@@ -34,6 +35,7 @@ from .explain import fit as explain_fit
 from .explain import waiting
 from .ownership import prefix_key_with_owner
 from .resources import validate_resource_amounts
+from .schedule_records import REQUEST_PREFIX as SCHEDULE_PREFIX
 from .scheduling import queues
 from .scheduling.reservations import FIRST_EXECUTOR_S
 from .state import ClusterState
@@ -78,8 +80,7 @@ def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
     """Queue a submitted driver. If the request id has been seen before, queue nothing and respond with the existing driver's id."""
     known = cluster.requests.find_driver_id(event.request_id, event.description.owner) if event.request_id else None
     if known is not None:
-        cluster.counters["duplicate_submissions"] += 1
-        cluster.queue_outgoing_message(Answer(event.token, True, f"Driver successfully submitted as {known}", known, existing=True))
+        _respond_to_known_request_id(cluster, event, known)
         return
     description = _normalize_description(event.description)
     why = _validate_submission(cluster, description, event.request_id)
@@ -92,6 +93,23 @@ def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
         _reject_submission(cluster, rejection)
         return
     _accept_submission(cluster, driver, event, now)
+
+
+def _respond_to_known_request_id(cluster: ClusterState, event: SubmitDriver, driver_id: str) -> None:
+    """Respond with the existing driver, or reject a submission that would run something else. An evicted driver cannot be compared."""
+    driver = cluster.find_driver(driver_id)
+    # A schedule's request id identifies an occurrence, which must run once even if the schedule was deployed again.
+    is_scheduled = event.request_id.startswith(SCHEDULE_PREFIX)
+    difference = requests.describe_difference(driver, event.description) if driver and not is_scheduled else ""
+    if driver and difference:
+        message = (
+            f"The request id {event.request_id!r} belongs to {driver_id} ({driver.state}), which was submitted with {difference}. "
+            f"Nothing was started. To run this job, use a new request id. For the existing driver's output, run: sparkd logs -f {driver_id}"
+        )
+        _reject_submission(cluster, Answer(event.token, False, message, driver_id))
+        return
+    cluster.counters["duplicate_submissions"] += 1
+    cluster.queue_outgoing_message(Answer(event.token, True, f"Driver successfully submitted as {driver_id}", driver_id, existing=True))
 
 
 def check_submission(cluster: ClusterState, description: DriverDescription, defaults: Mapping[str, str], now: Now) -> Answer:
@@ -132,7 +150,14 @@ def _create_driver(cluster: ClusterState, description: DriverDescription, reques
     driver_id = ids.generate_driver_id(cluster.policy, now.wall_ms, number, lambda taken: cluster.find_driver(taken) is not None)
     if cluster.policy.driver_id_as_app_name:
         description = replace(description, properties={**description.properties, "spark.app.name": driver_id})
-    return Driver(driver_id, number, description, now.wall_ms, request_id=prefix_key_with_owner(description.owner, request_id))
+    return Driver(
+        driver_id,
+        number,
+        description,
+        now.wall_ms,
+        request_id=prefix_key_with_owner(description.owner, request_id),
+        arguments_hash=requests.hash_arguments(description) if request_id else None,
+    )
 
 
 def _check_exclusive_name(cluster: ClusterState, driver: Driver, token: int) -> Answer | None:

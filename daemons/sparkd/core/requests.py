@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
+
+from .entities import Driver
 from .ownership import SCOPE, prefix_key_with_owner
 from .schedule_records import REQUEST_PREFIX as SCHEDULE_PREFIX
+from .values import DriverDescription
 
 #: The prefix of request ids that the master generates for Spark's RPC clients, which send no request id themselves. The full form is
 #: rpc-DIGEST-MILLISECONDS: a hash of the submission, followed by the time.
@@ -60,3 +65,47 @@ def _split_id_prefix_and_timestamp(request_id: str) -> tuple[str, int]:
         if time_ms.isascii() and time_ms.isdigit():
             return stem, int(time_ms)
     return "", 0
+
+
+def hash_arguments(description: DriverDescription) -> str:
+    """Return a short hash of a program's arguments. A driver's record keeps the hash when a full store drops the arguments."""
+    return hashlib.sha256(json.dumps(_program_arguments(description)).encode()).hexdigest()[:16]
+
+
+def describe_difference(driver: Driver, repeated: DriverDescription) -> str:
+    """Return what a submission with a driver's request id would run differently, or "".
+
+    Packages are not compared, because the same requirements can resolve to newer versions.
+    """
+    first = driver.description
+    if _program(first) != _program(repeated):
+        return "another program"
+    if driver.arguments_hash:
+        has_other_arguments = driver.arguments_hash != hash_arguments(repeated)
+        has_other_directory = _directory_hashes(first) != _directory_hashes(repeated)
+    else:
+        # Stored by 0.8.0 or earlier: no hash. The arguments may have been dropped, and that client packed other files of a directory.
+        has_other_arguments = _program_arguments(first) not in ((), _program_arguments(repeated))
+        has_other_directory = False
+    if has_other_arguments:
+        return "other arguments"
+    if has_other_directory or _file_hashes(first) != _file_hashes(repeated):
+        return "other uploaded files"
+    return ""
+
+
+def _program(description: DriverDescription) -> tuple[str, ...]:
+    return (description.kind, description.resource, description.main_class, *description.argv[:1])
+
+
+def _program_arguments(description: DriverDescription) -> tuple[str, ...]:
+    return (*description.argv[1:], *description.arguments)
+
+
+def _directory_hashes(description: DriverDescription) -> list[str]:
+    """Return the hash of the uploaded directory, if there is one. The directory's name does not reach the job."""
+    return [upload.sha256 for upload in description.uploads if upload.kind == "directory"]
+
+
+def _file_hashes(description: DriverDescription) -> dict[str, str]:
+    return {upload.name: upload.sha256 for upload in description.uploads if upload.kind == "file"}

@@ -13,8 +13,6 @@ from . import holders as explain_holders
 
 #: Maximum number of workers, applications or drivers that an explanation lists by name.
 NAMED = 5
-#: Maximum length of a driver's title in an explanation or a summary. A submission can make the title hundreds of kilobytes long.
-TITLE_LENGTH = 200
 
 
 def explain_missing_capacity(cluster: ClusterState, request: Request, each: str = "") -> list[str]:

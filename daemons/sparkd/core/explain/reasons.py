@@ -23,7 +23,7 @@ from ..uploads import WAITING
 from ..values import Now, to_java_exit_status
 from . import sharing as explain_sharing
 from . import waiting
-from .capacity import NAMED, TITLE_LENGTH, explain_missing_capacity
+from .capacity import NAMED, explain_missing_capacity
 
 #: The rows of the /json/ response are normally built one at a time while the response is sent, so they can differ from its totals. If there
 #: are at most this many active drivers or applications, their rows are built immediately and match the totals.
@@ -78,7 +78,7 @@ def lazy_json_state_fields(cluster: Entities, now_ms: int) -> dict[str, object]:
     The caller must consume the fields in order. The cluster state may change while the caller is iterating.
     """
     active, completed = _active_and_completed_rows(
-        list(cluster.drivers.values()), list(cluster.completed_drivers.values()), _driver_to_json
+        list(cluster.drivers.values()), list(cluster.completed_drivers.values()), driver_summary_row
     )
     return {**_worker_and_application_fields(cluster, now_ms, None), "activedrivers": active, "completeddrivers": completed}
 
@@ -96,11 +96,6 @@ def json_summary_fields(cluster: Entities, now_ms: int, drivers: Sequence[Driver
         "activedriverscount": len(cluster.drivers),
         "completeddriverscount": len(cluster.completed_drivers),
     }
-
-
-def driver_summary_row(driver: Driver) -> Row:
-    """Return a driver's row of /json/ with a shortened title."""
-    return {**_driver_to_json(driver), "mainclass": driver.display_title[:TITLE_LENGTH]}
 
 
 def _active_and_completed_rows(
@@ -196,7 +191,8 @@ def _application_to_json(app: Application, now_ms: int) -> dict[str, object]:
     }
 
 
-def _driver_to_json(driver: Driver) -> dict[str, object]:
+def driver_summary_row(driver: Driver) -> Row:
+    """Return a driver's row of /json/."""
     return {
         "id": driver.id,
         "starttime": str(driver.submitted_ms),

@@ -201,7 +201,11 @@ def test_a_repeated_request_id_is_reported(harness: Harness, capsys: Captured, o
     driver_id = out.strip()
     harness.write(f"{driver_id}/1", "monday\n")
     harness.masters[0].handle(report(driver_id, "FINISHED", 1, exit_code=0))
-    assert cli.run(["submit", *options, "--request-id", "a1", "--", "echo", "tuesday"]) == 0
+    assert cli.run(["submit", *options, "--request-id", "a1", "--", "echo", "tuesday"]) == 1
+    out, err = capsys.readouterr()
+    assert not out
+    assert f"The request id 'a1' belongs to {driver_id} (FINISHED), which was submitted with other arguments" in err
+    assert cli.run(["submit", *options, "--request-id", "a1", "--", "echo", "monday"]) == 0
     out, err = capsys.readouterr()
     assert out == ("monday\n" if "--follow" in options else f"{driver_id}\n")
     assert re.match(rf"sparkd submit: warning: reusing the existing driver {driver_id}, submitted at [-\d]+ [:\d]+,", err)

@@ -220,7 +220,9 @@ async def test_rows_of_a_discarded_cluster_state_are_not_sent(path: str, change:
 
 
 async def test_stalled_clients_hold_a_bounded_number_of_large_responses(monkeypatch: pytest.MonkeyPatch) -> None:
-    daemon = master_with(30, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20))
+    daemon = master_with(60, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20))
+    for _ in range(pacing.LARGE_BYTES // 200):  # /json/ truncates the names, so only many rows make it large.
+        daemon.handle(SubmitDriver(0, UNPLACEABLE))
 
     async def stall(port: int) -> socket.socket:
         """Request the listing and return the connection once the response has started."""
@@ -252,7 +254,7 @@ async def test_stalled_clients_hold_a_bounded_number_of_large_responses(monkeypa
 
 
 async def test_requests_that_wait_for_the_store_hold_no_large_body_without_a_slot() -> None:
-    daemon = master_with(5, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20))
+    daemon = master_with(5, DriverDescription("command", name="x" * 800_000, argv=("true",), memory_mb=1 << 20))
     async with serving(daemon) as client:
         stored, waiting = asyncio.Event(), []
 
@@ -305,7 +307,7 @@ async def test_paging_misses_no_driver_while_drivers_end() -> None:
 def test_the_client_lists_more_than_fits_into_one_response(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sparkd_client, "ANSWER_LIMIT", 2 << 20)
     with Masters(1) as masters:
-        masters[0].core = master_with(6, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20)).core
+        masters[0].core = master_with(12, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20)).core
         client = sparkd_client.Client(masters.addresses, patience_s=DEADLINE_S)
         assert [row["id"] for row in client.drivers()] == list(masters[0].core.drivers)
         assert [row["state"] for row in client.drivers("RUNNING")] == ["RUNNING"]
