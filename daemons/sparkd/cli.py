@@ -79,6 +79,28 @@ def _unknown_command_message(name: str) -> str:
     return f"sparkd: unknown command {name!r}; {advice}"
 
 
+def _reject_undecodable_arguments(argv: Sequence[str]) -> None:
+    """Raise UsageError for an argument that is not text, because requests and records are JSON."""
+    from .shared.text_files import has_undecodable_bytes
+
+    for index, argument in enumerate(argv):
+        if has_undecodable_bytes(argument):
+            from .commands.common import UsageError
+
+            encoding = sys.getfilesystemencoding().upper()
+            remedy = "convert it to UTF-8, for example with iconv" if encoding == "UTF-8" else "use a UTF-8 locale, such as LC_ALL=C.UTF-8"
+            raise UsageError(f"argument {index + 1} ({_describe_argument(argv, index)}) is not valid {encoding}; {remedy}")
+
+
+def _describe_argument(argv: Sequence[str], index: int) -> str:
+    """Return the start of an argument in ASCII. The value in NAME=VALUE is omitted, because it may be a secret."""
+    from .shared.secret_keys import redact_arguments
+
+    name, equals, _ = redact_arguments(argv)[index].partition("=")
+    start = repr(os.fsencode(name[:80]))[2:-1]
+    return f"{start}=..." if equals else start
+
+
 def _print_help(topic: str) -> int:
     """Print the help of the subcommand `topic`, or else the list of subcommands."""
     if topic in COMMANDS:
@@ -110,6 +132,7 @@ def run(argv: Sequence[str]) -> int:
         return 2
     module, function, _ = COMMANDS[name]
     try:
+        _reject_undecodable_arguments(argv)
         loaded = importlib.import_module(f"sparkd.commands.{module}")
         return int(getattr(loaded, function)(list(argv[1:])))
     except KeyboardInterrupt:

@@ -11,6 +11,7 @@ import stat
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
+from typing import NamedTuple
 
 from ..shared import text_files
 from ..shared.secret_keys import Secret, is_common_non_secret_value, redact
@@ -220,11 +221,20 @@ def parse_java_options(text: str, name: str) -> tuple[dict[str, tuple[str, str]]
 
 def parse_properties(text: str) -> dict[str, str]:
     """Parse a properties file like java.util.Properties.load, and trim the values as Spark does. Raises ValueError."""
-    return {key: value for _, key, value in parse_numbered_properties(text)}
+    return {entry.key: entry.value for entry in parse_property_entries(text)}
 
 
-def parse_numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
-    """Yield the line number, the key and the value of each entry in a properties file. Raises ValueError."""
+class PropertyEntry(NamedTuple):
+    """An entry of a properties file. `written` is the value with its escape sequences."""
+
+    line: int
+    key: str
+    value: str
+    written: str
+
+
+def parse_property_entries(text: str) -> Iterator[PropertyEntry]:
+    """Yield each entry of a properties file. Raises ValueError."""
     for number, logical in _join_continuation_lines(text):
         end = 0
         while end < len(logical) and logical[end] not in "=: \t\f":
@@ -235,7 +245,7 @@ def parse_numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
         try:
             if UNREADABLE in logical or "\0" in logical:
                 raise ValueError("the line is not UTF-8; save the file as UTF-8, or use an escape such as \\u00e9")
-            yield number, _unescape_property(logical[:end]), _strip_except_line_breaks(_unescape_property(value))
+            yield PropertyEntry(number, _unescape_property(logical[:end]), _strip_except_line_breaks(_unescape_property(value)), value)
         except ValueError as error:
             raise ValueError(f"line {number}: {error}") from None
 

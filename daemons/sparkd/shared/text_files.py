@@ -57,3 +57,8 @@ def read_text(path: Path, limit: int = SETTINGS_LIMIT) -> str:
 
 def _normalize_line_endings(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+def has_undecodable_bytes(text: str) -> bool:
+    """Return whether an argument or a variable had bytes that Python could not decode, and has replaced with surrogates (PEP 383)."""
+    return any("\udc80" <= letter <= "\udcff" for letter in text)

@@ -31,7 +31,7 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
     The options override this host's `properties` in place, and the files that they name are added to `files`.
     """
     properties.override_properties(dict(map(_parse_conf_option, options.conf)), "--conf")
-    environment = env_files.merge_env_files_into_job(
+    environment = env_files.merge_variables_into_job(
         files.locate_and_exclude_env_files(), dict(map(_parse_env_option, options.env)), properties
     )
     versions = create_job_versions(options, properties, environment, files.uploads)

@@ -1,4 +1,4 @@
-"""Reads the files of `sparkd submit --env-file`."""
+"""Applies the options --env and --env-file of `sparkd submit`."""
 
 from __future__ import annotations
 
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 #: These variables describe the machine on which an environment file was written, and would break a job on a worker.
 HOST_VARIABLES = ("PATH", "JAVA_HOME", "SPARK_HOME", "SPARK_LOCAL_IP", "PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON")
+#: An executor keeps its worker's value of these variables.
+DRIVER_ONLY_VARIABLES = (*HOST_VARIABLES, "SPARK_LOCAL_DIRS")
 #: Linux starts no process with a longer variable (MAX_ARG_STRLEN).
 MAX_VALUE_LENGTH = 128 * 1024
 _NAME = re.compile(r"[A-Za-z0-9_.-]+")
@@ -42,15 +44,29 @@ class _LineError(Exception):
 
 def _expand_variables(text: str, variables: Mapping[str, str]) -> str:
     """Replace the references to variables, and the escaped dollar signs. Raises _LineError."""
+    inserted_length = 0
 
-    def expand_reference(reference: re.Match[str]) -> str:
-        if reference["unsupported"]:
-            raise _LineError(f"only $NAME, ${{NAME}}, ${{NAME:-DEFAULT}} and ${{NAME:?MESSAGE}} are expanded. {_LITERAL_HINT}")
-        if reference["braced"]:
-            return _expand_braced_variable(reference["braced"], reference["operator"] or "", reference["default"], variables)
-        return _expand_unbraced_variable(reference, variables) if reference["bare"] else "$"
+    def expand_within_limit(reference: re.Match[str]) -> str:
+        nonlocal inserted_length
+        value = _expand_reference(reference, variables)
+        inserted_length += len(value)
+        _reject_long_value(inserted_length)  # A short line with many references can expand to gigabytes.
+        return value
 
-    return _REFERENCE.sub(expand_reference, text)
+    return _REFERENCE.sub(expand_within_limit, text)
+
+
+def _reject_long_value(length: int) -> None:
+    if length > MAX_VALUE_LENGTH:
+        raise _LineError(f"the value is longer than {MAX_VALUE_LENGTH} characters; pass the data in a file with --files")
+
+
+def _expand_reference(reference: re.Match[str], variables: Mapping[str, str]) -> str:
+    if reference["unsupported"]:
+        raise _LineError(f"only $NAME, ${{NAME}}, ${{NAME:-DEFAULT}} and ${{NAME:?MESSAGE}} are expanded. {_LITERAL_HINT}")
+    if reference["braced"]:
+        return _expand_braced_variable(reference["braced"], reference["operator"] or "", reference["default"], variables)
+    return _expand_unbraced_variable(reference, variables) if reference["bare"] else "$"
 
 
 def _expand_braced_variable(name: str, operator: str, default: str, variables: Mapping[str, str]) -> str:
@@ -96,8 +112,7 @@ def _parse_line(line: Binding, variables: Mapping[str, str]) -> tuple[str, str]:
     if written.startswith(("\N{LEFT DOUBLE QUOTATION MARK}", "\N{LEFT SINGLE QUOTATION MARK}")):
         raise _LineError("the value starts with a typographic quote; use straight quotes")
     value = _expand_value(line.value, written, variables)
-    if len(value) > MAX_VALUE_LENGTH:
-        raise _LineError(f"the value is longer than {MAX_VALUE_LENGTH} characters; pass the data in a file with --files")
+    _reject_long_value(len(value))
     return line.key, value
 
 
@@ -131,15 +146,26 @@ def _read_env_file(path: str) -> dict[str, str]:
     return values
 
 
-def merge_env_files_into_job(paths: Sequence[str], overrides: Mapping[str, str], properties: Properties) -> dict[str, str]:
-    """Return the files' variables merged with `overrides`, and add the files' variables to the executors' properties. Raises UsageError."""
-    values = {}
+def merge_variables_into_job(paths: Sequence[str], overrides: Mapping[str, str], properties: Properties) -> dict[str, str]:
+    """Return the files' variables merged with `overrides`, and add the result to the executors' properties. Raises UsageError."""
+    from_files: dict[str, str] = {}
     for path in paths:
-        for name, value in _read_env_file(path).items():
-            values[name] = overrides.get(name, value)
-    if values:
-        added = {f"spark.executorEnv.{name}": value for name, value in values.items()}
-        added = {key: value for key, value in added.items() if properties.sources.get(key) != "--conf"}
-        pattern = "|".join(filter(None, (ENV_FILE_PATTERN, properties.values.get(REDACTION_KEY))))
-        properties.override_properties(added | {REDACTION_KEY: pattern}, "--env-file")
-    return {**values, **overrides}
+        from_files |= _read_env_file(path)
+    _add_executor_variables(from_files, "--env-file", properties)
+    _add_executor_variables(overrides, "--env", properties)
+    environment = {**from_files, **overrides}
+    for name, value in environment.items():
+        if text_files.has_undecodable_bytes(value):
+            raise UsageError(f"the value of the variable {name} is not valid UTF-8; convert the value that this shell supplies")
+    return environment
+
+
+def _add_executor_variables(variables: Mapping[str, str], option: str, properties: Properties) -> None:
+    """Set the variables for the executors, unless --conf sets them. Any value may be a secret, so Spark must redact all values."""
+    added = {f"spark.executorEnv.{name}": value for name, value in variables.items() if name not in DRIVER_ONLY_VARIABLES}
+    if not added:
+        return
+    properties.override_properties({key: value for key, value in added.items() if properties.sources.get(key) != "--conf"}, option)
+    pattern = properties.values.get(REDACTION_KEY, "")
+    if pattern.partition("|")[0] != ENV_FILE_PATTERN:
+        properties.override_properties({REDACTION_KEY: "|".join(filter(None, (ENV_FILE_PATTERN, pattern)))}, option)

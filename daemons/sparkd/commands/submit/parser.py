@@ -246,9 +246,9 @@ def _add_runtime_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="K=V",
-        help="set an environment variable for the driver; K alone copies the value from this shell",
+        help="set an environment variable for the driver and the executors; K alone copies the value from this shell",
     )
-    about = "set the variables in FILE for the driver and the executors, and hide their values as secrets"
+    about = "set the variables in FILE like --env, without showing their values on a command line"
     group.add_argument("--env-file", action="append", default=[], metavar="FILE", help=about)
     group.add_argument("--conf", action="append", default=[], metavar="K=V", help="set a Spark configuration property")
     group.add_argument("--properties-file", default="", metavar="FILE", help="read Spark properties from FILE, not spark-defaults.conf")
@@ -274,5 +274,6 @@ def _add_submission_options(parser: argparse.ArgumentParser) -> None:
         "--request-id",
         default="",
         metavar="ID",
-        help="idempotency key, unique for each run; repeating it reuses the existing driver (default: random)",
+        help="idempotency key, unique for each run; repeating it reuses the existing driver, and fails if the program, its arguments or "
+        "its uploaded files differ (default: random)",
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from sparkd import cli
 from sparkd.client import access as client_access
 from sparkd.client import rest as client
 from sparkd.core.values import DriverDescription
+from sparkd.shared.secret_keys import build_redaction_pattern, redact_settings
 
 Submit = Callable[..., DriverDescription]
 Captured = pytest.CaptureFixture[str]
@@ -157,10 +159,10 @@ def test_ignored_settings_are_reported_without_their_values(conf: Path, submit: 
 
 
 @pytest.mark.parametrize("value", ['"4"', "4  # checked"])
-def test_quotes_and_trailing_comments_are_kept_with_a_warning(value: str, conf: Path, submit: Submit, capsys: Captured) -> None:
+def test_quotes_and_comments_in_the_defaults_are_a_warning(value: str, conf: Path, submit: Submit, capsys: Captured) -> None:
     conf.write_text(f"spark.cores.max {value}\n")
     assert submit(*JAR).properties["spark.cores.max"] == value
-    assert f"spark.cores.max in {conf} has quotes or a trailing # comment" in capsys.readouterr().err
+    assert f"warning: {conf}: line 1: the value of spark.cores.max " in capsys.readouterr().err
 
 
 def test_command_ignores_the_defaults(conf: Path, submit: Submit) -> None:
@@ -217,3 +219,84 @@ def test_help_warns_that_supervised_attempts_can_overlap(capsys: Captured) -> No
     with pytest.raises(SystemExit):
         cli.run(["submit", "--help"])
     assert "two attempts can run at the same time" in " ".join(capsys.readouterr().out.split())
+
+
+@pytest.mark.parametrize("options", [("--env", "TZ=Asia/Tehran"), ("--env", "TZ"), ("--env-file", "job.env")])
+@pytest.mark.parametrize("program", [JAR, PYTHON, ("--", "true")])
+def test_a_variable_reaches_the_driver_and_the_executors(
+    options: tuple[str, ...], program: tuple[str, ...], submit: Submit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("TZ", "Asia/Tehran")
+    Path("job.env").write_text("TZ=Asia/Tehran\n")
+    driver = submit(*options, *program)
+    assert driver.environment["TZ"] == driver.properties["spark.executorEnv.TZ"] == "Asia/Tehran"
+
+
+def test_the_variables_of_a_host_reach_only_the_driver(submit: Submit) -> None:
+    Path("job.env").write_text("SPARK_LOCAL_DIRS=/scratch\n")
+    driver = submit(*PYTHON, "--env-file", "job.env", "--env", "JAVA_HOME=/jdk", "--env", "PATH=/tools")
+    assert driver.environment == {"SPARK_LOCAL_DIRS": "/scratch", "JAVA_HOME": "/jdk", "PATH": "/tools"}
+    assert not [key for key in driver.properties if key.startswith("spark.executorEnv.")]
+
+
+def test_conf_gives_the_executors_another_value_than_env(submit: Submit) -> None:
+    driver = submit(*PYTHON, "--env", "THREADS=8", "--conf", "spark.executorEnv.THREADS=1")
+    assert (driver.environment["THREADS"], driver.properties["spark.executorEnv.THREADS"]) == ("8", "1")
+
+
+def test_a_value_of_env_is_hidden_whatever_its_name(submit: Submit, capsys: Captured) -> None:
+    options = (*PYTHON, "--env", "DB=hunter2", "--conf", "spark.redaction.regex=mine")
+    properties = submit(*options).properties
+    assert "spark.executorEnv.DB=(redacted)" in redact_settings(properties)
+    assert all(re.search(build_redaction_pattern(properties), name) for name in ("spark.executorEnv.DB", "mine"))
+    submit(*options, "--dry-run")
+    assert "spark.executorEnv.DB=(redacted)  (from --env)" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        '"hush"',
+        "'hush'",
+        '""',
+        "\N{LEFT DOUBLE QUOTATION MARK}hush\N{RIGHT DOUBLE QUOTATION MARK}",
+        '"hush", "b"',
+        '"-Dhush=1 -Db=2"',
+        "hush  # checked",
+        "hush\t#checked",
+        '"hush" # checked',
+        "hush's # checked",
+        "# hush",
+        "-Dhush=1 \\\n  -Db=2 # checked",
+    ],
+)
+@pytest.mark.parametrize("key", ["spark.x", "spark.driver.extraJavaOptions"])
+def test_quotes_and_comments_in_a_properties_file_are_rejected(key: str, value: str, capsys: Captured) -> None:
+    Path("job.conf").write_text(f"# a comment\n{key} {value}\n")
+    assert cli.run(["submit", "--masters", "127.0.0.1:1", "--patience=0", "--properties-file", "job.conf", *PYTHON]) == 2
+    error = capsys.readouterr().err
+    assert f"job.conf: line 2: the value of {key} " in error
+    assert "hush" not in error
+
+
+@pytest.mark.parametrize(
+    ("line", "value"),
+    [
+        ('spark.driver.extraJavaOptions "-Dname=a b"', '"-Dname=a b"'),
+        ('spark.driver.extraJavaOptions "-Da=1 2" "-Db=3"', '"-Da=1 2" "-Db=3"'),
+        ("spark.driver.extraJavaOptions -Da=\"room #5\" -Db='c #6'", "-Da=\"room #5\" -Db='c #6'"),
+        ("spark.archives https://example.org/a.zip#env", "https://example.org/a.zip#env"),
+        ('spark.x Login required user="a" password="b #c";', 'Login required user="a" password="b #c";'),
+        ('spark.x {"a": "b"}', '{"a": "b"}'),
+        ("spark.x 'a' = 'b'", "'a' = 'b'"),
+        ("spark.x #a1b2", "#a1b2"),
+        ("spark.x #", "#"),
+        ('spark.x "', '"'),
+        (r"spark.x \"quoted\"", '"quoted"'),
+        (r"spark.x Report \#5", "Report #5"),
+    ],
+)
+def test_a_properties_file_can_have_intended_quotes_and_number_signs(line: str, value: str, submit: Submit, capsys: Captured) -> None:
+    Path("job.conf").write_text(f"{line}\n")
+    assert submit("--properties-file", "job.conf", *PYTHON).properties[line.split(maxsplit=1)[0]] == value
+    assert not capsys.readouterr().err

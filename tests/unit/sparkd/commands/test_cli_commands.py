@@ -38,7 +38,7 @@ def test_submit_prints_only_the_driver_id(capsys: Captured) -> None:
     assert request_id == "r"
     assert description.argv == ("sh", "-c", "exit 0", "--wait")
     assert (description.kind, description.name, description.cores, description.memory_mb) == ("command", "n", 2, 1024)
-    assert (description.supervise, description.environment, description.properties) == (True, {"A": "1"}, {"spark.x": "y=z"})
+    assert (description.supervise, description.environment, description.properties["spark.x"]) == (True, {"A": "1"}, "y=z")
 
 
 def test_jars_and_programs(capsys: Captured, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

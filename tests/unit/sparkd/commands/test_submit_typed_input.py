@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+import tracemalloc
 
 import pytest
 from cli_masters import Masters
@@ -15,7 +16,10 @@ from project_jobs import online as online
 from sparkd import cli
 from sparkd.client import ClientError
 from sparkd.commands.common import UsageError
+from sparkd.commands.submit.env_files import merge_variables_into_job
 from sparkd.config.files import FileProblem
+from sparkd.config.precedence import Properties
+from sparkd.core.events import SubmitDriver
 from sparkd.http.descriptions import parse_description
 
 ENV_FILE = ("--working-dir", ".", "--env-file", "app.env", "--py", "main.py")
@@ -49,6 +53,20 @@ def test_an_env_file_is_rejected_with_its_line(laptop, monkeypatch, line, messag
     with pytest.raises(UsageError, match=re.escape(f"app.env, line 5: {message}")) as raised:
         laptop.send(*ENV_FILE)
     assert "hush" not in str(raised.value)
+
+
+@pytest.mark.parametrize("reference", ["${A}", "${NONE:-${A}${A}}"])
+def test_a_long_value_is_rejected_before_it_is_built(tmp_path, reference):
+    length, count = 50_000, 2_000
+    path = tree(tmp_path, {"app.env": f"A={'x' * length}\nB={reference * count}\n"}) / "app.env"
+    tracemalloc.start()
+    try:
+        with pytest.raises(UsageError, match="line 2: the value is longer than"):
+            merge_variables_into_job([str(path)], {}, Properties())
+        peak_bytes = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert peak_bytes < length * count / 10
 
 
 def test_an_env_file_is_expanded_as_in_a_shell(laptop):
@@ -178,3 +196,35 @@ def test_a_dry_run_escapes_the_characters_that_the_locale_lacks(tmp_path):
         assert rb"spark.app.name=caf\xe9" in subprocess.check_output(command, env=environment)
         printed = json.loads(subprocess.check_output([*command, "--json"], env=environment))
     assert printed["properties"]["spark.app.name"]["value"] == "café"
+
+
+@pytest.mark.parametrize(
+    ("command", "named"),
+    [
+        (b"submit --name caf\xe9 -- true", r"argument 3 (caf\xe9)"),
+        (b"submit -- echo caf\xe9", r"argument 4 (caf\xe9)"),
+        (b"status caf\xe9", r"argument 2 (caf\xe9)"),
+        (b"submit --env DB=hush\xe9 -- true", "argument 3 (DB=...)"),
+        (b"submit --env=DB=hush\xe9 -- true", "argument 2 (--env=...)"),
+        (b"submit -- load --password hush\xe9", "argument 5 ((redacted))"),
+    ],
+)
+def test_an_argument_in_another_encoding_is_named(capsys, command, named):
+    name, *arguments = command.decode(errors="surrogateescape").split()
+    with Masters(1) as masters, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SPARKD_MASTERS", masters.text)
+        assert cli.run([name, *arguments]) == 2
+    assert capsys.readouterr().err.startswith(f"sparkd {name}: {named} is not valid UTF-8")
+
+
+def test_a_copied_variable_in_another_encoding_is_named(capsys, monkeypatch):
+    monkeypatch.setitem(os.environb, b"CITY", b"Z\xfcrich")
+    assert cli.run(["submit", "--dry-run", "--env", "CITY", "--", "true"]) == 2
+    assert "the value of the variable CITY is not valid UTF-8" in capsys.readouterr().err
+
+
+def test_a_long_main_class_is_truncated_in_lists(capsys):
+    with Masters(1) as masters:
+        masters[0].handle(SubmitDriver(0, parse_description({"kind": "jvm", "main_class": "C" * 200_000})))
+        assert cli.run(["list", "--masters", masters.text]) == 0
+    assert max(map(len, re.findall("C+", capsys.readouterr().out))) == 200
