@@ -12,7 +12,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from .values import DriverDescription
+from ..shared.secret_keys import REDACTION_KEY
+from .scheduling.queues import QUEUE_PROPERTY
+from .values import REPEAT_WRITES_PROPERTY, DriverDescription
 
 UPLOADS = "uploads"
 JOB_OPTIONS = "job-options"
@@ -24,6 +26,8 @@ BACKFILLS = "backfills"
 NATIVE = "native"
 #: A master enforces the rule in writes.py. A worker announces this feature if it reports the writes of its drivers.
 WRITE_RECORDS = "write-records"
+#: A worker passes a job's properties to the Spark commands that the job runs.
+SPARK_COMMANDS = "spark-commands"
 
 # No driver selects a worker by the following features, so they have no row.
 #: The worker can send the files in a driver's working directory. A leader of 0.7.0 requires this announcement.
@@ -32,6 +36,9 @@ FETCH = "fetch"
 LIMITS = "limits"
 #: The worker runs each process as its owner.
 USERS = "users"
+
+#: The commands in SPARK_HOME/bin that start an application.
+SPARK_COMMAND_NAMES = ("pyspark", "spark-pipelines", "spark-shell", "spark-sql", "spark-submit")
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +77,16 @@ def _uses_native_engine(description: DriverDescription) -> bool:
     return description.uses_native_engine
 
 
+def configures_spark_commands(description: DriverDescription) -> bool:
+    """Return whether a job has properties that are meant only for Spark's commands, which a worker of 0.8.0 would ignore."""
+    if description.kind != "command":
+        return description.kind == "python" and any(word in SPARK_COMMAND_NAMES for word in description.arguments[:1])
+    # These properties come with the leader's settings, or with options that also apply to a command without Spark.
+    implied = {"spark.app.name", QUEUE_PROPERTY, REPEAT_WRITES_PROPERTY, REDACTION_KEY}
+    implied.update(f"spark.executorEnv.{name}" for name in description.environment)
+    return not implied.issuperset(description.properties)
+
+
 #: The features from the oldest to the newest. A daemon that announces a feature also has the earlier features.
 FEATURES = (
     Feature(UPLOADS, "uploaded files", on_masters=False, needs_worker=_has_uploads),
@@ -80,6 +97,7 @@ FEATURES = (
     Feature(BACKFILLS, "backfills, notifications and date formats", on_masters=True, needs_worker=None),
     Feature(NATIVE, "--native", on_masters=True, needs_worker=_uses_native_engine),
     Feature(WRITE_RECORDS, "the records of writes", on_masters=True, needs_worker=None),
+    Feature(SPARK_COMMANDS, "Spark properties for a command", on_masters=True, needs_worker=configures_spark_commands),
 )
 MASTER_FEATURES = tuple(feature.name for feature in FEATURES if feature.on_masters)
 WORKER_FEATURES = tuple(feature.name for feature in FEATURES if feature.needs_worker)

@@ -53,6 +53,12 @@ def process_memory_limit_mb(heap_mb: int, cores: int, amounts: Mapping[str, int]
     return min(heap_mb + overhead + off_heap_and_python_mb(cores, amounts), UNLIMITED)
 
 
+def largest_heap_within_limit_mb(limit_mb: int) -> int:
+    """Return the largest heap that leaves the default overhead, and memory for one Python process, within a limit."""
+    jvm_mb = limit_mb - PYTHON_MB
+    return min(jvm_mb - OVERHEAD_MB, jvm_mb * 100 // (100 + OVERHEAD_PERCENT))
+
+
 def driver_with_memory_limit(description: DriverDescription) -> DriverDescription:
     """Return a driver's description with its limit. The limit of a plain command is the memory that it requested."""
     heap_mb, properties = description.memory_mb, description.properties

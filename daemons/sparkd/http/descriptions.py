@@ -21,7 +21,9 @@ _VERSIONS = ("spark_line", "python_version")
 _TEXTS = ("name", "resource", "main_class", *_VERSIONS)
 _LISTS = ("argv", "arguments", "java_options", "class_path", "library_path", "outputs")
 _MAPS = ("environment", "properties")
-_KNOWN = frozenset((*_TEXTS, *_LISTS, *_MAPS, "kind", "cores", "memory_mb", "supervise", "uploads", "native", *job_options.TYPES))
+#: `spark_commands` has no effect. Clients send the field because an older leader rejects it, but would ignore a command's properties.
+_FLAGS = ("supervise", "native", "spark_commands")
+_KNOWN = frozenset((*_TEXTS, *_LISTS, *_MAPS, *_FLAGS, "kind", "cores", "memory_mb", "uploads", *job_options.TYPES))
 #: For each kind of driver, the field that names the program.
 _PROGRAM_FIELDS = {"command": "argv", "jvm": "main_class", "python": "resource"}
 

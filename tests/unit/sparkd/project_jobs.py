@@ -135,7 +135,8 @@ class Laptop:
 
         self.described, self.job = described, Path(tempfile.mkdtemp(dir=self.top), "job")
         self.hashes = {each["kind"]: each["sha256"] for each in uploads._uploads}
-        description = DriverDescription(**described, uploads=tuple(Upload(**each) for each in uploads._uploads))
+        fields = {name: value for name, value in described.items() if name != "spark_commands"}
+        description = DriverDescription(**fields, uploads=tuple(Upload(**each) for each in uploads._uploads))
         self._environment = asyncio.run(staging.stage_uploads(description, self.job.parent, get, {})).environment
         return "driver"
 

@@ -63,8 +63,8 @@ def _read_options(argv: list[str]) -> SubmitOptions:
     elif options.notify is not None:
         raise UsageError("--notify requires --schedule; to get the result of a single job, pass --wait")
     validate_job_fields(options)
-    if options.driver_kind == "command" and (options.properties_file or options.load_spark_defaults):
-        raise UsageError("--properties-file and --load-spark-defaults require --jar or --py; a command does not read Spark properties")
+    if options.driver_kind == "command" and options.load_spark_defaults:
+        raise UsageError("--load-spark-defaults requires --jar or --py; remove it, because a command always gets the worker's defaults")
     return options
 
 
@@ -81,9 +81,12 @@ def _with_properties_file_master(options: SubmitOptions, file_entries: Mapping[s
 
 
 def _load_host_properties(options: SubmitOptions, file_entries: Mapping[str, str], cluster: ClusterDefaults) -> Properties:
-    """Return this host's Spark properties, or no properties for a command. Raises FileProblem, ClientError."""
+    """Return this host's Spark properties. A command gets only those of --properties-file. Raises FileProblem, ClientError."""
     if options.driver_kind == "command":
-        return Properties()
+        properties = Properties()
+        entries = {key: value for key, value in file_entries.items() if key not in submit_defaults.PLACEMENT_KEYS}
+        properties.override_properties(entries, options.properties_file)
+        return properties
     return submit_defaults.load_host_properties(
         os.environ, options.properties_file, options.load_spark_defaults, warn, cluster, file_entries
     )

@@ -9,8 +9,9 @@ from ...client import submit_defaults
 from ...client.job_versions import JobVersions
 from ...client.submit_defaults import Properties
 from ...config.values import parse_memory_mb
+from ...core import features
 from ...core.scheduling.queues import QUEUE_PROPERTY
-from ...core.values import REPEAT_WRITES_PROPERTY
+from ...core.values import REPEAT_WRITES_PROPERTY, DriverDescription
 from ...shared import native_engine
 from ...shared.secret_keys import strip_url_secrets
 from ..common import UsageError, print_stderr_if_open
@@ -37,6 +38,7 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
     versions = create_job_versions(options, properties, environment, files.uploads)
     resource = files.add_directory_and_program()
     _set_properties_from_options(options, properties)
+    _warn_if_no_executor_fits(properties)
     description: dict[str, object] = {
         "kind": options.driver_kind,
         "name": _choose_job_name(options, resource),
@@ -48,10 +50,16 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
         **options.job_fields,
     }
     if options.driver_kind == "command":
+        _reject_native_property(properties)
         description["argv"] = options.driver_arguments
     else:
         description |= _build_spark_program_fields(options, properties, files, resource)
         _warn_about_scala_mismatch(options, properties, versions)
+    job = DriverDescription(
+        options.driver_kind, arguments=tuple(options.driver_arguments), environment=environment, properties=properties.values
+    )
+    if features.configures_spark_commands(job):
+        description["spark_commands"] = True
     files.add_requirements()
     return versions.add_versions_to_description(description)
 
@@ -59,7 +67,6 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
 def _build_spark_program_fields(options: SubmitOptions, properties: Properties, files: JobFiles, resource: str) -> dict[str, object]:
     """Return the fields of a jar or a Python program, whose name and size can also come from Spark properties."""
     _set_driver_name_and_size(options, properties)
-    _warn_if_no_executor_fits(properties)
     file_lists = {}
     for option, value in options.property_options.items():
         if option in FILE_OPTIONS and value:
@@ -92,9 +99,15 @@ def _set_properties_from_options(options: SubmitOptions, properties: Properties)
         _reject_conflicting_repeat_writes(options)
         properties.override_properties({REPEAT_WRITES_PROPERTY: "false"}, "--repeat-writes")
     for option, value in options.property_options.items():
-        if options.driver_kind == "command":
-            raise UsageError(f"{option.flag} requires --jar or --py; a command does not read Spark properties")
+        if options.driver_kind == "command" and option in FILE_OPTIONS:
+            raise UsageError(f"{option.flag} requires --jar or --py; use --working-dir, and pass {option.flag} to Spark's command after --")
         properties.override_properties({option.key: value}, option.flag)
+
+
+def _reject_native_property(properties: Properties) -> None:
+    if native_engine.is_enabled_for_job(properties.values):
+        source = properties.sources[native_engine.PROPERTY]
+        raise UsageError(f"{native_engine.PROPERTY} (from {source}) requires --jar, --py or --project")
 
 
 def _reject_conflicting_repeat_writes(options: SubmitOptions) -> None:

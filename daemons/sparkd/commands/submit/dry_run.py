@@ -59,7 +59,10 @@ def print_effective_properties(
         for key, row in rows.items():
             print(replace_control_characters(f"{key}={row['value']}  (from {row['source']})"))
     if kind == "command":
-        print_stderr_if_open("sparkd submit: Nothing was uploaded or submitted. A plain command does not read Spark properties.")
+        print_stderr_if_open(
+            "sparkd submit: Nothing was uploaded or submitted. If the command starts Spark, these properties override the worker's "
+            "spark-defaults.conf."
+        )
         return
     if cluster.inherited_properties is None:
         print_stderr_if_open(

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from ...client.submit_defaults import is_uri
 from ...client.uploads import Uploads
+from ...core.features import SPARK_COMMAND_NAMES
 from ..common import print_stderr_if_open
 from .options import SubmitOptions
 
@@ -90,10 +91,10 @@ class JobFiles:
         return absolute
 
     def _find_project_program(self) -> str:
-        """Return the file or command that a project starts. For `python FILE`, that is the file."""
+        """Return the file or command that a project starts. For `python FILE`, that is the file. Spark's commands give ""."""
         if self.options.py:
             return str(Path(resolve_path(self.options.directory_to_upload, self.options.py)).absolute())
         command, *arguments = self.options.driver_arguments
         if command in ("python", "python3") and arguments and arguments[0].endswith(".py"):
             return arguments[0]
-        return command
+        return "" if command in SPARK_COMMAND_NAMES else command  # The worker has these commands, so the client does not need them.

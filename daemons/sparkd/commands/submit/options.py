@@ -189,8 +189,6 @@ def _validate_module(options: SubmitOptions) -> None:
 def _validate_entry_point(words: list[str]) -> None:
     if not words or words[0].startswith("-"):
         raise UsageError("nothing to run: pass -m MODULE, --py FILE, or an entry point after -- (see sparkd submit --help)")
-    if words[0] == "spark-submit":
-        raise UsageError("spark-submit would ignore the submission's settings; pass the program with --py and its options before --")
     if words[0] in ("uv", "poetry", "pipenv") and words[1:2] == ["run"]:
         raise UsageError(f"--project already provides the project's environment; remove `{words[0]} run` from the command")
 

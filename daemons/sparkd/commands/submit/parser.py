@@ -24,6 +24,7 @@ EPILOG = """examples:
   sparkd submit --follow --working-dir . --requirements requirements.txt --py main.py -- --config config.json
   sparkd submit --follow --working-dir . --output out --cores 4 --memory 4g --py main.py
   sparkd submit --follow --upload --jar target/app.jar --class org.example.Main
+  sparkd submit --follow --working-dir . --total-executor-cores 4 -- spark-sql -f daily.sql
   sparkd submit -- /usr/bin/env sh -c 'echo hello; sleep 5'
   sparkd submit --supervise --exclusive orders --replace --grace-period 60s --working-dir . --py stream.py
   sparkd submit --follow --exclusive nightly --retries 2 --timeout 3h --working-dir . --py load.py
@@ -39,7 +40,8 @@ The command retries after a lost connection or a failover. Repeating a --request
 
 --jar, --py and --project apply this host's Spark configuration as spark-submit does. Precedence, highest first: flags, --conf,
 spark-defaults.conf (or --properties-file), then SPARK_DRIVER_MEMORY, SPARK_EXECUTOR_MEMORY and SPARK_EXECUTOR_CORES,
-and last the cluster's defaults. --dry-run shows the result.
+and last the cluster's defaults. --dry-run shows the result. If a COMMAND runs spark-sql or another of Spark's commands,
+the job's flags, --conf and --properties-file override the worker's spark-defaults.conf.
 
 With --supervise, two attempts can run at the same time. If the leader marks an unreachable worker as DEAD, the
 next attempt starts on another worker, and the old attempt runs until its worker reconnects. The job must tolerate this."""

@@ -37,7 +37,7 @@ def enables_authentication(java_options: Sequence[str]) -> bool:
 
 
 def requests_authentication(description: DriverDescription) -> bool:
-    """Return whether a submission enables spark.authenticate. A plain command has no Spark properties that take effect."""
+    """Return whether a submission enables spark.authenticate. A plain command's property may be meant for another cluster."""
     return description.kind != "command" and (
         _is_true(description.properties.get(AUTHENTICATE, "")) or enables_authentication(description.java_options)
     )

@@ -40,8 +40,12 @@ LIST_OPTIONS = {
     "--exclude-packages": "spark.jars.excludes",
     "--driver-class-path": "spark.driver.extraClassPath",
 }
-#: The options of spark-submit on which the recommended defaults depend.
+DEPLOY_MODE = "spark.submit.deployMode"
+REMOTE = "spark.remote"
+#: The options of spark-submit on which the merged properties depend.
 VALUE_OPTIONS = {
+    "--deploy-mode": DEPLOY_MODE,
+    "--remote": REMOTE,
     "--master": adaptive_defaults.MASTER,
     "--driver-memory": adaptive_defaults.DRIVER_MEMORY,
     "--total-executor-cores": "spark.cores.max",
@@ -57,10 +61,15 @@ class Arguments:
     others: list[str] = field(default_factory=list)  # Spark itself prefers these options to a properties file.
 
 
+def format_main_command(module: str, *arguments: str) -> str:
+    """Return a shell command that calls the function `main` of one of sparkd's modules with the worker's Python."""
+    program = f"import sys; sys.path.insert(0, sys.argv[1]); from {module} import main; main(*sys.argv[2:])"
+    return shlex.join([sys.executable, "-I", "-c", program, str(Path(__file__).parents[3]), *arguments])
+
+
 def build_bash_env_script(environment: Mapping[str, str], properties_file: str, properties: Mapping[str, str]) -> str:
-    """Return the script for BASH_ENV. It also reads the script that the driver's `environment` names in that variable."""
-    program = f"import sys; sys.path.insert(0, sys.argv[1]); from {__name__} import main; main(*sys.argv[2:])"
-    command = shlex.join([sys.executable, "-I", "-c", program, str(Path(__file__).parents[3]), properties_file])
+    """Return the start of a Python driver's script for BASH_ENV."""
+    command = format_main_command(__name__, properties_file)
     previous = shlex.quote(environment.get("BASH_ENV", ""))
     keys = [sizes.TASK_CPUS, *(adaptive_defaults.INPUT_KEYS if adaptive_defaults.PROPERTY in properties else ())]
     sets_a_key = " || ".join(f"$* == *{key}=*" for key in keys)
@@ -71,10 +80,13 @@ if [[ ${{0##*/}} == spark-submit && -n ${{{GATEWAY_VARIABLE}:-}} ]]; then
     exec {command} "$0" "$@"
   fi
 fi
-if [[ -r {previous} ]]; then
-  . {previous}
-fi
 """
+
+
+def build_previous_bash_env_script(environment: Mapping[str, str]) -> str:
+    """Return the lines that read the script which the driver's `environment` names in BASH_ENV."""
+    previous = shlex.quote(environment.get("BASH_ENV", ""))
+    return f"if [[ -r {previous} ]]; then\n  . {previous}\nfi\n"
 
 
 def bash_env_value(private: str) -> str:
@@ -106,7 +118,7 @@ def parse_arguments(words: Sequence[str]) -> Arguments:
     return arguments
 
 
-def _single_value_properties(others: Sequence[str]) -> dict[str, str]:
+def single_value_properties(others: Sequence[str]) -> dict[str, str]:
     """Return the properties that `Arguments.others` sets with --conf and VALUE_OPTIONS."""
     properties = {}
     for option, value in itertools.pairwise(others):
@@ -128,7 +140,7 @@ def merged_properties(submitted_file: str, arguments: Arguments) -> dict[str, st
         if path != submitted_file:  # The program may have extended the variable instead of replacing it.
             properties = precedence.merge_program_settings(properties, read_spark_properties(path, {})[0].items())
     properties = precedence.merge_program_settings(properties, arguments.settings)
-    properties = adaptive_defaults.adapt_defaults(properties, _single_value_properties(arguments.others))
+    properties = adaptive_defaults.adapt_defaults(properties, single_value_properties(arguments.others))
     return properties | sizes.raise_cores_to_task_cpus(properties)
 
 

@@ -16,6 +16,8 @@ from sparkd import cli
 from sparkd.client import access as client_access
 from sparkd.client import rest as client
 from sparkd.core.values import DriverDescription
+from sparkd.http import descriptions
+from sparkd.shared import native_engine
 from sparkd.shared.secret_keys import build_redaction_pattern, redact_settings
 
 Submit = Callable[..., DriverDescription]
@@ -171,6 +173,23 @@ def test_command_ignores_the_defaults(conf: Path, submit: Submit) -> None:
     assert (driver.memory_mb, driver.cores, driver.properties) == (1024, 1, {})
 
 
+def test_a_command_gets_the_properties_of_its_options(conf: Path, submit: Submit) -> None:
+    conf.write_text("spark.x 1\n")
+    Path("job.conf").write_text("spark.y 2\nspark.cores.max 9\nspark.master spark://127.0.0.1:1\n")
+    driver = submit("--properties-file", "job.conf", "--total-executor-cores", "4", "--executor-memory", "2g", "--", "spark-sql")
+    assert driver.properties == {"spark.y": "2", "spark.cores.max": "4", "spark.executor.memory": "2g"}
+
+
+@pytest.mark.parametrize(
+    ("options", "is_rejected"),
+    [("--conf spark.x=1", True), ("--executor-cores 2", True), ("--env A=1 --queue default --memory 2g --repeat-writes", False)],
+)
+def test_an_older_leader_rejects_the_properties_of_a_command(options: str, is_rejected: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(descriptions, "_KNOWN", descriptions._KNOWN - {"spark_commands"})
+    with Masters(1) as masters:
+        assert cli.run(["submit", "--masters", masters.text, *options.split(), "--", "true"]) == (1 if is_rejected else 0)
+
+
 def test_broken_spark_env_is_a_warning(conf: Path, submit: Submit, capsys: Captured) -> None:
     conf.write_text("spark.x 1\n")
     conf.with_name("spark-env.sh").write_text("if then\n")
@@ -187,7 +206,8 @@ def test_broken_spark_env_is_a_warning(conf: Path, submit: Submit, capsys: Captu
         (b"spark.driver.extraJavaOptions -Xmx4g", JAR, "spark.driver.extraJavaOptions (from {conf}) contains -Xmx4g"),
         (b"\nspark.x \xff", JAR, "{conf}: line 2"),
         (b"", (*JAR, "--properties-file", "absent.conf"), "absent.conf cannot be read"),
-        (b"", ("--properties-file", "job.conf", "--", "true"), "require --jar or --py"),
+        (b"", ("--load-spark-defaults", "--", "true"), "requires --jar or --py"),
+        (b"", ("--conf", f"{native_engine.PROPERTY}=true", "--", "true"), "(from --conf) requires --jar, --py or --project"),
     ],
 )
 def test_invalid_configuration_is_rejected(content: bytes, argv: tuple[str, ...], message: str, conf: Path, capsys: Captured) -> None:

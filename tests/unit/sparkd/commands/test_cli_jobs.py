@@ -153,7 +153,6 @@ def test_options_for_sizes(harness: Harness, capsys: Captured) -> None:
         ("--py file:/a.py --executor-memory 512", "--executor-memory '512': at least 1m"),
         ("--py file:/a.py --driver-memory 1.5g", "--driver-memory '1.5g'"),
         ("--py file:/a.py --total-executor-cores 0", "--total-executor-cores"),
-        ("--executor-cores 2 -- true", "--executor-cores requires --jar or --py"),
     ):
         assert cli.run(["submit", *wrong.split()]) == 2
         assert message in capsys.readouterr().err

@@ -408,3 +408,11 @@ def test_an_editable_url_works_with_included_files(laptop, files):
     laptop.write({name: text.replace("EDITABLE", f"-e git+{library.as_uri()}#egg=taxes") for name, text in files.items()})
     laptop.write({"main.py": "import rates, taxes; print(rates.VERSION)"})
     assert laptop.output(*PROJECT, "--requirements", "deps/prod.txt", "--py", "main.py") == "1.0"
+
+
+@pytest.mark.parametrize("command", ["spark-submit", "spark-sql", "spark-pipelines"])
+def test_a_project_can_run_a_spark_command_that_the_client_lacks(laptop, command):
+    laptop.write({"requirements.txt": ""})
+    laptop.send(*PROJECT, "--", command, "x")
+    assert laptop.described["arguments"] == [command, "x"]
+    assert laptop.described["spark_commands"]
