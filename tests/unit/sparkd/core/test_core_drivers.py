@@ -139,7 +139,7 @@ def test_the_driver_id_can_serve_as_the_application_name() -> None:
 
 @pytest.mark.parametrize(("state", "code"), [("FINISHED", 0), ("FAILED", 3), ("KILLED", None), ("ERROR", None)])
 def test_the_final_state_comes_from_the_worker_report(state: str, code: int | None) -> None:
-    made, driver_id = started(environment={"SECRET": "x"}, properties={"spark.k": "v"})
+    made, driver_id = started(environment={"SECRET": "x"}, properties={"spark.executorEnv.SECRET": "x"})
     report = ProcessReport(
         made.driver(driver_id).process_ref, state, 1, 512, seq=7, started_ms=5, ended_ms=9, exit_code=code, message="why"
     )

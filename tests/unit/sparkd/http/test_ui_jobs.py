@@ -17,6 +17,7 @@ from sparkd.commands import manage
 from sparkd.core import codec, events
 from sparkd.core.effects import Outcome
 from sparkd.core.entities import ENDED_EXECUTORS, Application
+from sparkd.core.features import WORKER_FEATURES
 from sparkd.core.values import DriverDescription, Policy, ProcessRef, ProcessReport, Queue, Usage
 from sparkd.http.log_relay import Tail
 from sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern, redact_settings
@@ -136,7 +137,7 @@ def test_filters(query: str, names: list[str]) -> None:
 async def test_only_operators_see_arguments_and_settings(tmp_path: Path) -> None:
     secure = SecureWeb(tmp_path)
     master = http_fakes.FakeMaster(secure.master())
-    master.handle(events.WorkerRegistered(http_fakes.WORKER))
+    master.handle(events.WorkerRegistered(replace(http_fakes.WORKER, features=WORKER_FEATURES)))
     properties = {"spark.sql.shuffle.partitions": "4711", "spark.hadoop.fs.s3a.secret.key": "hunter2"}
     description = DriverDescription("command", argv=("./load", "--day", "friday", "--token", "hunter2"), properties=properties)
     done, running = [(await master.submit(description)).id for _ in range(2)]
