@@ -416,3 +416,16 @@ def test_a_project_can_run_a_spark_command_that_the_client_lacks(laptop, command
     laptop.send(*PROJECT, "--", command, "x")
     assert laptop.described["arguments"] == [command, "x"]
     assert laptop.described["spark_commands"]
+
+
+def test_an_unchanged_project_has_the_same_hash_after_a_rebuild(laptop, monkeypatch):
+    """A repeated request id is rejected if this hash differs."""
+    laptop.write(pyproject(more=f'scripts.shop-etl = "shop:main"\n{BUILT}') | {"src/shop/__init__.py": "def main(): pass"})
+    hashes = set()
+    for cache in ("first", "first", "second"):
+        monkeypatch.setenv("XDG_CACHE_HOME", str(laptop.top / cache))
+        Path("pyproject.toml").touch()
+        laptop.send(*PROJECT, "--", "shop-etl")
+        hashes.add(laptop.hashes["directory"])
+    assert (laptop.top / "second").is_dir()
+    assert len(hashes) == 1
