@@ -24,6 +24,7 @@ EPILOG = """examples:
   sparkd submit --follow --working-dir . --requirements requirements.txt --py main.py -- --config config.json
   sparkd submit --follow --working-dir . --output out --cores 4 --memory 4g --py main.py
   sparkd submit --follow --upload --jar target/app.jar --class org.example.Main
+  sparkd submit --follow --working-dir . --total-executor-cores 4 -- spark-sql -f daily.sql
   sparkd submit -- /usr/bin/env sh -c 'echo hello; sleep 5'
   sparkd submit --supervise --exclusive orders --replace --grace-period 60s --working-dir . --py stream.py
   sparkd submit --follow --exclusive nightly --retries 2 --timeout 3h --working-dir . --py load.py
@@ -39,7 +40,8 @@ The command retries after a lost connection or a failover. Repeating a --request
 
 --jar, --py and --project apply this host's Spark configuration as spark-submit does. Precedence, highest first: flags, --conf,
 spark-defaults.conf (or --properties-file), then SPARK_DRIVER_MEMORY, SPARK_EXECUTOR_MEMORY and SPARK_EXECUTOR_CORES,
-and last the cluster's defaults. --dry-run shows the result.
+and last the cluster's defaults. --dry-run shows the result. If a COMMAND runs spark-sql or another of Spark's commands,
+the job's flags, --conf and --properties-file override the worker's spark-defaults.conf.
 
 With --supervise, two attempts can run at the same time. If the leader marks an unreachable worker as DEAD, the
 next attempt starts on another worker, and the old attempt runs until its worker reconnects. The job must tolerate this."""
@@ -246,9 +248,9 @@ def _add_runtime_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="K=V",
-        help="set an environment variable for the driver; K alone copies the value from this shell",
+        help="set an environment variable for the driver and the executors; K alone copies the value from this shell",
     )
-    about = "set the variables in FILE for the driver and the executors, and hide their values as secrets"
+    about = "set the variables in FILE like --env, without showing their values on a command line"
     group.add_argument("--env-file", action="append", default=[], metavar="FILE", help=about)
     group.add_argument("--conf", action="append", default=[], metavar="K=V", help="set a Spark configuration property")
     group.add_argument("--properties-file", default="", metavar="FILE", help="read Spark properties from FILE, not spark-defaults.conf")
@@ -274,5 +276,6 @@ def _add_submission_options(parser: argparse.ArgumentParser) -> None:
         "--request-id",
         default="",
         metavar="ID",
-        help="idempotency key, unique for each run; repeating it reuses the existing driver (default: random)",
+        help="idempotency key, unique for each run; repeating it reuses the existing driver, and fails if the program, its arguments or "
+        "its uploaded files differ (default: random)",
     )
