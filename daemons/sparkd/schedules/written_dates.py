@@ -106,20 +106,14 @@ def _date_key(schedule: Schedule, unix_s: int) -> int:
     return first_s
 
 
-def _range_includes_date(schedule: Schedule, first_s: int, last_s: int, unix_s: int) -> bool:
-    return _date_key(schedule, first_s) <= _date_key(schedule, unix_s) <= _date_key(schedule, last_s)
-
-
 def _select_results_of_date(schedule: Schedule, unix_s: int) -> list[Result]:
-    return [
-        result
-        for result in schedule.results
-        if _range_includes_date(schedule, result.first_s or result.scheduled_s, result.scheduled_s, unix_s)
-    ]
+    start_s, end_s = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
+    return [result for result in schedule.results if start_s <= result.scheduled_s and (result.first_s or result.scheduled_s) <= end_s]
 
 
 def _is_in_dropped_range(schedule: Schedule, unix_s: int) -> bool:
-    return any(_range_includes_date(schedule, first_s, last_s, unix_s) for first_s, last_s in schedule.writes.dropped_s)
+    start_s, end_s = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
+    return any(start_s <= last_s and first_s <= end_s for first_s, last_s in schedule.writes.dropped_s)
 
 
 def _may_have_written(schedule: Schedule) -> bool:
