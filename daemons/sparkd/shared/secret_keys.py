@@ -8,7 +8,7 @@ value does little harm.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 REDACTED = "(redacted)"
 #: Spark hides a setting in its web UIs and event logs if the pattern in this property matches the setting's name or value.
@@ -72,7 +72,31 @@ SECRET_NAME = re.compile(
 #: The rule as a Java pattern. It has no capturing groups, which would renumber the groups of a user's pattern. It has no ://, because a
 #: URL with a login would make the pattern itself a secret.
 _SPARK_PATTERN = re.sub(r"\((?!\?)", "(?:", rf"{SECRET_NAME.pattern}|{_EMBEDDED.pattern}|://[^\s?,]{{0,2000}}\?").replace("://", ":/{2}")
-_SECRET_ASSIGNMENT = re.compile(rf"""({SECRET_NAME.pattern}[\w.-]{{0,200}}{_EQUALS}\s*)\\?(?:"[^"]*"?|'[^']*'?|\S+)""")
+_SCHEME = r"(?:(?i:Basic|Bearer|Token) +)?"
+_SECRET_ASSIGNMENT = re.compile(rf"""({SECRET_NAME.pattern}[\w.-]{{0,200}}{_EQUALS}\s*)\\?(?:"[^"]*"?|'[^']*'?|{_SCHEME}\S+)""")
+#: Matches one word of a shell line with its quotes. The word may start with the scheme of an Authorization header.
+_SHELL_WORD = re.compile(rf"""{_SCHEME}(?:\\"[^"]*"?|"(?:\\.|[^"\\])*+"?|'[^']*'?|\\.|[^\s;&|<>'"])++""", re.DOTALL)
+#: Matches what separates an option from its value in a shell line or in a printed list of arguments.
+_BEFORE_VALUE = r"""(?:["'],\s*+|["']?(?:[ \t]|\\\n)++)"""
+_OPTION = re.compile(rf"(?<![\w.-])--?(?P<name>\w[\w.-]{{0,200}}+){_BEFORE_VALUE}(?!-)")
+#: The options that take a credential, although `_TERM` does not match their names.
+_OTHER_SECRET_OPTIONS = ("--pwd", "--cookie", "--oauth2-bearer")
+#: An option such as --no-password or --password-stdin takes no value.
+_FLAG_NAME = re.compile(r"^(?:no|ask|skip|use|with|without)-|-(?:stdin|prompt)$")
+#: The options whose value can be `user:password`. The last alternative is -u, which can follow curl's other short options.
+_LOGIN_OPTION = r"--(?:user|proxy-user|auth|basic-auth)|-[fikLsSv]{0,6}[uU]"
+#: Matches the start of `user:password`. A URL, numeric ids such as 1000:1000 and a reference to a variable do not match.
+_LOGIN_START = r"""(?:\\?["'])?(?!jdbc:|\d+:\d+(?![^\s"']))[\w${}][\w.@+${}\\/-]{0,200}+["']?:(?!//|"?\$[({A-Z_])"""
+_BEFORE_LOGIN = re.compile(
+    rf"""(?P<quote>["'])?(?<![\w.-])(?:{_LOGIN_OPTION})(?:{_BEFORE_VALUE}|(?P<joined>=|(?<=-[uU])))(?={_LOGIN_START})"""
+)
+#: Matches `Name:` at the start of a line, after a quote, or after the option for a header. Elsewhere, such text is part of a sentence.
+_HEADER = re.compile(
+    r"""(?:^[ \t<>]*+|(?P<quote>["'])|(?P<option>-H[ \t]*+|--header[= \t]++))(?P<name>\w[\w-]{0,200}+):(?!//)(?P<space>[ \t]*+)""",
+    re.MULTILINE,
+)
+_REST_OF_LINE = re.compile(r".+")
+_REST_OF_QUOTE = {"'": re.compile(r"[^']+"), '"': re.compile(r'(?:\\.|[^"\\])++', re.DOTALL)}
 #: Matches a URL's login. The second alternative is a password with an unescaped / or ?.
 _LOGIN = re.compile(r"(?<=://)(?:[^\s/?]*|[^\s/:@\[]*:(?!\d+\b)[^\s@]{0,200})@")
 _URL = re.compile(r"(?P<scheme>[A-Za-z][\w+.-]*://)?(?P<authority>[^/?#]*)(?P<rest>.*)", re.DOTALL)
@@ -170,22 +194,80 @@ def redact_urls(text: str, mask: str = REDACTED) -> str:
 
 def redact(text: str, mask: str = REDACTED) -> str:
     """Hide the credentials in a text, and the login and the query string of each URL."""
-    text = _SECRET_ASSIGNMENT.sub(rf"\g<1>{mask}", redact_urls(text, mask))
-    return _EMBEDDED.sub(lambda match: match[0].replace(match[match.lastindex or 0], mask), text)
+    # These come first, because masking the first line of a private key would leave the other lines unrecognizable.
+    text = _EMBEDDED.sub(lambda match: match[0].replace(match[match.lastindex or 0], mask), redact_urls(text, mask))
+    text = _mask_values(text, _HEADER, _match_secret_header_value, mask)
+    text = _mask_values(text, _OPTION, _match_secret_option_value, mask)
+    text = _mask_values(text, _BEFORE_LOGIN, _match_login, mask)
+    return _SECRET_ASSIGNMENT.sub(rf"\g<1>{mask}", text)
+
+
+def _mask_values(text: str, prefix: re.Pattern[str], match_value: Callable[[re.Match[str]], re.Match[str] | None], mask: str) -> str:
+    """Replace the value that `match_value` finds after each match of `prefix`. A value is not searched again, so the time is linear."""
+    parts: list[str] = []
+    copied = position = 0
+    while match := prefix.search(text, position):
+        position = match.end()
+        if value := match_value(match):
+            parts += [text[copied:position], mask]
+            copied = position = value.end()
+    return "".join([*parts, text[copied:]])
+
+
+def _match_login(option: re.Match[str]) -> re.Match[str] | None:
+    """Return the `user:password` that follows an option. One pair of quotes can enclose both."""
+    shares_quotes = option["quote"] and option["joined"] is not None
+    return (_REST_OF_QUOTE[option["quote"]] if shares_quotes else _SHELL_WORD).match(option.string, option.end())
+
+
+def _match_secret_header_value(header: re.Match[str]) -> re.Match[str] | None:
+    """Return the value that follows `Name:`, if the name denotes a credential."""
+    if not _is_credential_header(header["name"]):
+        return None
+    if header["quote"]:
+        value = _REST_OF_QUOTE[header["quote"]]
+    elif header["option"] and not header["space"]:
+        value = _SHELL_WORD
+    else:
+        value = _REST_OF_LINE
+    return value.match(header.string, header.end())
+
+
+def _is_credential_header(name: str) -> bool:
+    """Return whether a name ends with a term for a credential. A name such as TokenError only contains such a term."""
+    words = _split_name_into_words(name)
+    if words in ("cookie", "set cookie") or re.fullmatch(r"x (?:.* )?(?:auth|key|signature)", words):
+        return True
+    return any(term.end() == len(words) for term in _TERM.finditer(words))
+
+
+def _match_secret_option_value(option: re.Match[str]) -> re.Match[str] | None:
+    """Return the value that follows an option inside a longer text, if the option's name denotes a credential."""
+    name = option["name"]
+    is_credential = f"--{name}" in _OTHER_SECRET_OPTIONS or _is_credential(name, "")
+    if not is_credential or _FLAG_NAME.search(name) or _EXPANSION.match(option.string, option.end()):
+        return None
+    return _SHELL_WORD.match(option.string, option.end())
 
 
 def redact_arguments(arguments: Iterable[str]) -> tuple[str, ...]:
     """Redact a command line. A secret can be inside an argument, or follow an option such as --password."""
     shown: list[str] = []
-    hide_next = False
+    hide_next = follows_login_option = False
     for given in arguments:
         name, equals, _ = given.partition("=")
         is_named = bool(re.fullmatch(r"\S+", name)) and "://" not in name and is_redacted_name(name)
-        if hide_next and not given.startswith("-"):
+        is_login = follows_login_option and re.match(_LOGIN_START, given)
+        if is_login or (hide_next and not given.startswith("-")):
             shown.append(REDACTED)
+        elif is_named and equals:
+            shown.append(f"{redact(name)}={REDACTED}")  # The name can be a header whose value ends with =.
+        elif login := _BEFORE_LOGIN.match(given):
+            shown.append(login[0] + REDACTED)
         else:
-            shown.append(f"{name}={REDACTED}" if is_named and equals else redact(given))
-        hide_next = is_named and not equals and given.startswith("-")
+            shown.append(redact(given))
+        hide_next = (is_named and not equals and given.startswith("-")) or given in _OTHER_SECRET_OPTIONS
+        follows_login_option = bool(re.fullmatch(_LOGIN_OPTION, given))
     return tuple(shown)
 
 

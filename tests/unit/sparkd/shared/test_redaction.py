@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import http.server
+import shlex
 import ssl
 import threading
+import time
+import timeit
 import tracemalloc
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -159,3 +162,74 @@ def test_memory_for_a_long_list_of_assignments_is_linear():
         assert tracemalloc.get_traced_memory()[1] < 20 * len(value)
     finally:
         tracemalloc.stop()
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("loader --password hidden --day 3", "loader --password * --day 3"),
+        ("loader -token 'hidden hidden' && echo done", "loader -token * && echo done"),
+        ('loader --api-key "hidden\\" hidden"; echo done', "loader --api-key *; echo done"),
+        ("loader --pwd \\\n  hidden\\ hidden | sort", "loader --pwd \\\n  * | sort"),
+        ("curl -H 'Authorization: Bearer hidden' host", "curl -H 'Authorization: *' host"),
+        ('curl -H "X-Api-Key: hidden" -H "Accept: text/csv"', 'curl -H "X-Api-Key: *" -H "Accept: text/csv"'),
+        ("curl --header='Cookie: a=hidden; b=hidden' host", "curl --header='Cookie: *' host"),
+        ("curl -H PRIVATE-TOKEN:hidden host", "curl -H PRIVATE-TOKEN:* host"),
+        ("curl -H X-Api-Key:hidden== host", "curl -H X-Api-Key:* host"),
+        ("curl -H 'x-functions-key: hidden' host", "curl -H 'x-functions-key: *' host"),
+        ("curl -u admin:hidden host", "curl -u * host"),
+        ("curl -sSu 'ada@example.org:hidden hidden' host", "curl -sSu * host"),
+        ("curl -uadmin:hidden host", "curl -u* host"),
+        ("curl --user='admin:hidden hidden' host", "curl --user=* host"),
+        ("curl --proxy-user hidden: host", "curl --proxy-user * host"),
+        ("curl --cookie id=hidden host", "curl --cookie * host"),
+    ],
+)
+def test_a_secret_is_hidden_in_a_shell_line_and_in_separate_arguments(line: str, expected: str) -> None:
+    assert secret_keys.redact(line, "*") == expected
+    assert secret_keys.redact(expected, "*") == expected
+    arguments = shlex.split(line.replace("\\\n", ""))
+    for shown in (format_redacted_command(["sh", "-c", line]), format_redacted_command(arguments), secret_keys.redact(str(arguments))):
+        assert "hidden" not in shown
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "db:\n  password: hidden hidden\n",
+        "a Authorization=Bearer hidden",
+        "> Authorization: Basic hidden",
+        "private_key: -----BEGIN PRIVATE KEY-----\nhidden",
+    ],
+)
+def test_a_secret_is_hidden_in_other_text(text: str) -> None:
+    assert "hidden" not in secret_keys.redact(text)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "train --tokenizer bert --max-tokens 512 --token-file /run/a --key id",
+        "psql --no-password orders",
+        "docker login --password-stdin registry",
+        'loader --password "$DB_PASSWORD" --token --verbose',
+        "docker run -u 1000:1000 image",
+        "date -u +%H:%M",
+        "python -u job.py 12:30",
+        "beeline -u jdbc:hive2://host:10000",
+        "redis-cli -u redis://host:6379",
+        "curl -H 'Content-Type: text/csv' -H 'Idempotency-Key: 7' --user ada host",
+        "TokenError: unexpected end",
+        "ValueError: invalid token: abc",
+    ],
+)
+def test_ordinary_arguments_stay_visible(line: str) -> None:
+    assert secret_keys.redact(line) == line
+
+
+@pytest.mark.parametrize("part", ["-a ", "-a", '-u "', "--token '", "'a:", "-H ", " ", "\n", "a-", "-u a", '--token "\\', "'token:\""])
+def test_the_time_of_redaction_is_linear(part: str) -> None:
+    def measure(repeats: int) -> float:
+        return min(timeit.repeat(lambda: secret_keys.redact(part * repeats), timer=time.process_time, number=1, repeat=3))
+
+    assert measure(8000) < 4 * 16 * measure(500)
