@@ -76,7 +76,7 @@ WEB_SECURITY = (
     Key(
         USERS_FILE,
         "file with a line `name:bcrypt-hash:role` for each user, where the role is viewer or operator. If set, the web UI and the REST "
-        "server require a login or a token. Changes take effect without a restart",
+        "server require a login or a token, and the workers' web UIs admit only the leader. Changes take effect without a restart",
         roles=M,
     ),
     Key(

@@ -160,6 +160,7 @@ class State:
     epoch: Epoch | None = None
     port: int = 0  # The port that the worker last listened on. It is reused if no port is configured.
     origin: Origin | None = None
+    requires_login: bool = False  # The leader of `epoch` has logins, so the web UI also requires credentials while there is no leader.
 
 
 def load_state(layout: Layout) -> State | None:

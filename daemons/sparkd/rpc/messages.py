@@ -89,12 +89,16 @@ class Standby:
 
 @dataclass(frozen=True, slots=True)
 class Leading:
-    """Announces that the master is the leader. The worker replies with Register. `master` holds addresses for the web UI."""
+    """Announces that the master is the leader. The worker replies with Register. `master` holds addresses for the web UI.
+
+    `requires_login` makes the worker's web UI require credentials. A leader of 0.8.0 omits the field, and sends no credentials to a worker.
+    """
 
     t: ClassVar[str] = "leading"
     epoch: Epoch
     master: MasterAddress | None = None
     release: str = field(default="", compare=False, kw_only=True)
+    requires_login: bool = field(default=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)

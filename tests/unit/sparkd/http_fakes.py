@@ -185,6 +185,7 @@ class FakeWorker:
     led_by: MasterAddress | None = ME
     runs: tuple[ProcessReport, ...] = ()
     ran: tuple[ProcessReport, ...] = ()
+    has_logins: bool = field(default=False, kw_only=True)
 
     def worker_id(self) -> str:
         return "worker-1"
@@ -200,6 +201,9 @@ class FakeWorker:
 
     def epoch(self) -> Epoch | None:
         return Epoch("c1", 7)
+
+    def requires_login(self) -> bool:
+        return self.has_logins
 
     def running_processes(self) -> Sequence[ProcessReport]:
         return self.runs

@@ -15,7 +15,7 @@ from ...core.crash_loop import is_in_crash_loop
 from ...core.entities import Driver
 from ...core.states import WorkerState
 from ...core.values import Json, WorkerInfo
-from ...settings import TlsFiles
+from ...settings import MasterSettings
 from ...shared import health_metrics
 from ...util.clock import unix_time_ms
 from .. import log_relay, workers_file
@@ -23,6 +23,7 @@ from ..interfaces import MasterInterface
 from ..pacing import Pacer
 from ..proxy import upstream
 from ..proxy.reverse_proxy import worker_web_ui_origins
+from ..security.auth import leader_authorization
 from ..steps import visit_in_batches
 from . import connections
 
@@ -88,7 +89,7 @@ class HealthReport:
         async def query_worker_with_timeout(session: aiohttp.ClientSession, worker: WorkerInfo) -> Json:
             try:
                 async with asyncio.timeout(TIMEOUT_S), slots:
-                    return await _query_worker_metrics(session, self._daemon.settings.web.tls, worker)
+                    return await _query_worker_metrics(session, self._daemon.settings, worker)
             except TimeoutError:
                 return {"error": "timed out"}
 
@@ -97,13 +98,14 @@ class HealthReport:
         return {worker.id: result for worker, result in zip(workers, results, strict=True)}
 
 
-async def _query_worker_metrics(session: aiohttp.ClientSession, tls: TlsFiles | None, worker: WorkerInfo) -> Json:
-    context = upstream.daemon_tls_context(tls) if tls else None
+async def _query_worker_metrics(session: aiohttp.ClientSession, settings: MasterSettings, worker: WorkerInfo) -> Json:
+    context = upstream.daemon_tls_context(settings.web.tls) if settings.web.tls else None
+    # Idle connections to all workers could use up the leader's file descriptors.
+    headers = {"Connection": "close", "Authorization": leader_authorization(settings.cluster_secrets.sent, "/metrics", {})}
     reason = "the worker has no web UI"
     for origin in worker_web_ui_origins(worker):
         try:
-            # Idle connections to all workers could use up the leader's file descriptors.
-            request = session.get(f"{origin}/metrics", headers={"Connection": "close"}, allow_redirects=False, ssl=context or True)
+            request = session.get(f"{origin}/metrics", headers=headers, allow_redirects=False, ssl=context or True)
             async with request as response:
                 if response.status == 200 and 0 < (response.content_length or 0) <= METRICS_LIMIT:
                     return {"metrics": health_metrics.parse_health_metrics(await response.text(errors="replace"))}

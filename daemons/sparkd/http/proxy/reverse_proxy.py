@@ -5,6 +5,7 @@ the RPC address. The URL's host is avoided for two reasons: it may be reachable 
 could name any host. For a worker only, the URL's host is tried second, because Apache's Worker binds its web UI to SPARK_LOCAL_IP.
 
 With TLS, the master presents its certificate to these web UIs, and also serves the history server at /history-server/.
+With logins, a worker admits only the leader, so the leader serves the workers' web UIs even if spark.ui.reverseProxy is off.
 
 Cookies and credentials are not forwarded, because they are meant for the master's site and not for applications.
 Source: org.apache.spark.ui.JettyUtils.createProxyHandler, org.apache.spark.deploy.master.ui.MasterWebUI.idToUiAddress.
@@ -28,7 +29,7 @@ from ...util.http_headers import HOP
 from .. import scope
 from ..interfaces import MasterInterface
 from ..security.access import HISTORY_PATH, may_be_environment_page, required_role
-from ..security.auth import Role
+from ..security.auth import Role, leader_authorization
 from ..ui import formatting as ui_format
 from ..ui import guard as ui_guard
 from ..ui.rendering import plain_text_response, redirect_to_trailing_slash
@@ -126,13 +127,21 @@ class ReverseProxy:
         worker, application = cluster.workers.get(owner), cluster.applications.get(owner)
         if worker is not None:
             found = worker_web_ui_origins(worker.info)
-        elif application is not None:
+        elif application is not None and (self.daemon.settings.web.proxy is not None or self.daemon.settings.web.tls):
             found = [application_web_ui_origin(application.description)]
         else:
             raise LookupError(NOT_FOUND)
         if not any(found):
             raise LookupError("This worker or application has no web UI.")
         return list(dict.fromkeys(filter(None, found)))
+
+    def _build_worker_credentials(self, request: web.Request, url: URL) -> dict[str, str]:
+        """Return the leader's Authorization header if the request's target is a sparkd worker, and no header for any other target."""
+        cluster = self.daemon.cluster()
+        worker = cluster.workers.get(request.match_info.get("id", "")) if cluster is not None else None
+        if worker is None or worker.info.protocol != "sparkd":
+            return {}
+        return {"Authorization": leader_authorization(self.daemon.settings.cluster_secrets.sent, url.path, url.query, proxied=True)}
 
     @contextlib.asynccontextmanager
     async def _send_to_first_reachable(
@@ -157,6 +166,7 @@ class ReverseProxy:
                     if app_id:
                         await separation.verify_application_id(session, target, tls, app_id)
                     url, body = URL(f"{target}/{path}", encoded=True), request.content if request.can_read_body else None
+                    headers |= self._build_worker_credentials(request, url)
                     found = await session.request(request.method, url, headers=headers, data=body, allow_redirects=False, ssl=tls or True)
                     break
                 except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError):

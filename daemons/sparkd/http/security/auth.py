@@ -29,6 +29,7 @@ from ...core.user_tokens import KID_PREFIX, derive_user_signing_key
 from ...core.values import Json
 from ...settings import RestSettings
 from ...shared.expiry import Lifetime
+from ...uploads.transfer import authorization_header
 from ...util.jws import compute_signature, encode_base64url
 from ...util.jws import sign as sign
 from ...util.log_limit import LogLimit
@@ -247,6 +248,14 @@ def _parse_ip_address(remote: str) -> IPv4Address | IPv6Address | None:
 def worker_metrics_token(cluster_secret: bytes) -> str:
     """Return the bearer token for the workers' metrics. It comes from the cluster secret, because workers must not have the signing key."""
     return encode_base64url(hmac.digest(cluster_secret, b"worker metrics", "sha256"))
+
+
+def leader_authorization(cluster_secret: bytes, path: str, query: Mapping[str, str], proxied: bool = False) -> str:
+    """Return the Authorization header of the leader's request to a worker's web UI. It is valid only for this path and query.
+
+    A `proxied` request has another header, because a user chooses its path, and must not reach the routes that serve only the leader.
+    """
+    return authorization_header(cluster_secret, "PROXY" if proxied else "GET", path + json.dumps(sorted(query.items())))
 
 
 def parse_keys_file(text: str) -> Iterator[tuple[bytes, float]]:

@@ -110,7 +110,7 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     add_leader_route(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
     app.on_cleanup.append(lambda _: ui.causes.close())
-    if web_settings.proxy is not None or web_settings.tls:
+    if web_settings.proxy is not None or web_settings.tls or web_settings.users_file:
         from ..proxy.reverse_proxy import ReverseProxy  # Imported only when enabled, to keep startup fast.
 
         ReverseProxy(daemon).add_routes(app)

@@ -157,7 +157,7 @@ async def test_uploads_accept_each_secret_until_it_is_retired(harness, tmp_path)
 
 async def test_the_workers_metrics_accept_each_token_until_its_secret_is_retired():
     secrets = ClusterSecrets(OLD)
-    login = access.build_worker_authenticator(secrets)
+    login = access.build_worker_authenticator(secrets, lambda: True)
 
     async def is_accepted(secret):
         request = aiohttp.test_utils.make_mocked_request("GET", "/metrics", {"Authorization": f"Bearer {worker_metrics_token(secret)}"})
