@@ -15,6 +15,9 @@ TAIL_LINES, TAIL_BYTES = 40, 8 * 1024
 LINE_LENGTH = 1000
 #: Maximum number of the program's frames in the exception summary.
 SUMMARY_FRAMES = 6
+#: Maximum number of lines that are quoted of a log's end, of a message that starts with a line break, and of an exception group's members.
+QUOTED_LINES = 3
+LAST_LINES_LABEL = "Last lines of stderr:"
 
 #: The packages of the JVM, Spark and their usual libraries. All other classes count as the program's own.
 _FRAMEWORK_PACKAGES = (
@@ -32,8 +35,28 @@ _PYTHON_FRAME = re.compile(rb'^  File ".*(?:\n    .*)?', re.MULTILINE)
 #: Matches the path of Python's standard library or of an installed package.
 _LIBRARY_PATH = re.compile(rb"/lib/python3|-packages/")
 
-#: Matches the line that names an uncaught exception. A JVM prints that line before the stack frames, and Python prints it after them.
-_EXCEPTION = re.compile(rb'^(?:Traceback \(most recent call last\):\r?\n(?:[ \t].*\n)++|(?=Exception in thread "main" ))(.+)', re.MULTILINE)
+#: Matches an exception up to the line that names it. A JVM prints that line before the stack frames, and Python prints it after them.
+_EXCEPTION = re.compile(
+    rb"""^(?:
+        Traceback\ \(most\ recent\ call\ last\):\r?\n(?:[ \t].*\n)++
+        | \ \ File\ ".*\n(?:\ {4}.*\n)*+(?=SyntaxError|IndentationError|TabError)  # In the main script, the error has no traceback.
+        | (?P<group>\ \ \+\ Exception\ Group\ Traceback\ .*\n)(?:\ \ \|\ \ .*\n)*+\ \ \|\ (?=\S)
+        | (?=Exception\ in\ thread\ "main"\ )
+    )(?P<line>.+)""",
+    re.MULTILINE | re.VERBOSE,
+)
+#: Matches an exception in a finalizer, which does not end the program and often follows the exception that does.
+_IGNORED_EXCEPTION = re.compile(rb"^Exception ignored .*\nTraceback .*\n(?: .*\n)++.*\n", re.MULTILINE)
+#: Matches the line that names a member of an exception group.
+_GROUP_MEMBER = re.compile(rb"^ {4}\| ([\w.]+(?:: .*)?)$", re.MULTILINE)
+#: Matches a log record of Spark, and Py4J's record of its shutdown. Such records also follow an uncaught exception.
+_SPARK_RECORD = re.compile(
+    r'\d\d/\d\d/\d\d [\d: ]*[A-Z]+ |\{"ts"'  # Spark's default formats.
+    r"|\d[\dT:,./ -]*(?:INFO|WARN) +[A-Z][\w$]+:"  # Another date format. Python's loggers rarely have the name of a class.
+    r"|.*Closing down clientserver"
+)
+#: Matches a line of a JVM's stack trace.
+_JVM_TRACE_LINE = re.compile(r"\t|Caused by: |(?:[a-z]\w*\.){2,}[A-Z][\w$]*(?::|$)")
 #: Matches the start of a log record, which is a date or a JSON object. A log record ends a stack trace.
 _LOG_RECORD = re.compile(rb'^(?:\d+[-/]\d+[-/]\d+|\{")', re.MULTILINE)
 #: Matches a cause. Py4J's error names only the failed call, and its next line has the Java exception after a colon.
@@ -48,7 +71,7 @@ _WORKER_EXIT_CAUSE = (
 
 @dataclass(frozen=True, slots=True)
 class Excerpt:
-    """The end of a log. `exception` has the last uncaught exception, its root cause and the program's frames, unless `tail` does."""
+    """The end of a log. `exception` has the last exception, its root cause and the program's frames, unless `tail` does."""
 
     tail: str
     exception: str = ""
@@ -69,8 +92,8 @@ def build_excerpt(data: bytes, truncated: bool) -> Excerpt:
 
 
 def exception_summary(data: bytes) -> str:
-    """Return the last uncaught exception, its root cause and the program's frames, even if the tail has them. Frames are indented."""
-    log = _collapse_framework_frames(data)
+    """Return the last exception, its root cause and the program's frames, even if the tail has them. Frames are indented."""
+    log = _collapse_framework_frames(_IGNORED_EXCEPTION.sub(b"", data))
     return _truncate_and_join_lines(_summarize_exception(log, tail_start=len(log)))
 
 
@@ -79,18 +102,72 @@ def _truncate_and_join_lines(lines: list[bytes]) -> str:
 
 
 def last_exception(log: bytes) -> str:
-    """Return the first line of the last uncaught exception and of its root cause, or "". The lines are not shortened."""
-    last, trace = _find_exception(log)
-    lines = [last[1], *_CAUSE.findall(trace)[-1:]] if last else []
-    return "\n".join(line.decode(errors="replace").rstrip() for line in lines)
+    """Return the first line of the exception that ended the program and of its root cause, or "". The lines are not shortened.
+
+    Python prints a handled exception like an uncaught exception, so the result is "" if other output of the program follows it.
+    """
+    last, trace = _find_exception(_IGNORED_EXCEPTION.sub(b"", log))
+    if last is None or _is_followed_by_program_output(last, trace):
+        return ""
+    return "\n".join(line.decode(errors="replace").rstrip() for line in _describe_exception(last, trace))
+
+
+def describe_last_lines(tail: str) -> str:
+    """Return a label and the last lines of a log before Spark's shutdown records, or "" if there are no such lines."""
+    lines = _select_last_program_output(tail)[-QUOTED_LINES:]
+    return "\n".join([LAST_LINES_LABEL, *(line[:LINE_LENGTH] for line in lines)]) if lines else ""
+
+
+def _select_last_program_output(text: str) -> list[str]:
+    """Return the last consecutive lines that do not belong to a log record of Spark, without empty lines."""
+    output: list[str] = []
+    is_in_record = False
+    for line in filter(None, map(str.rstrip, text.splitlines())):
+        if _SPARK_RECORD.match(line) or (is_in_record and _JVM_TRACE_LINE.match(line)):
+            is_in_record = True
+        elif is_in_record:
+            output = [line]
+            is_in_record = False
+        else:
+            output.append(line)
+    return output
 
 
 def _find_exception(log: bytes) -> tuple[re.Match[bytes] | None, bytes]:
-    """Return the last uncaught exception, and the stack trace that follows its line."""
+    """Return the last exception, and the text between its line and the next log record."""
     exceptions = list(_EXCEPTION.finditer(log))
     if not exceptions:
         return None, b""
     return exceptions[-1], _LOG_RECORD.split(log[exceptions[-1].end() :], maxsplit=1)[0]
+
+
+def _describe_exception(exception: re.Match[bytes], trace: bytes) -> list[bytes]:
+    """Return the line that names an exception, followed by its root cause, its group's members, or the start of its message."""
+    if exception["group"]:
+        return [exception["line"], *_GROUP_MEMBER.findall(trace)[:QUOTED_LINES]]
+    details = _CAUSE.findall(trace)[-1:]
+    if not details and _starts_with_line_break(exception):
+        details = [line.strip() for line in trace.strip().partition(b"\n\n")[0].splitlines()[:QUOTED_LINES]]
+    return [exception["line"], *details]
+
+
+def _starts_with_line_break(exception: re.Match[bytes]) -> bool:
+    """Return whether an exception's message starts with a line break. Python omits the colon if there is no message."""
+    return bool(re.fullmatch(rb"[\w.]+:\s*", exception["line"]))
+
+
+def _is_followed_by_program_output(exception: re.Match[bytes], trace: bytes) -> bool:
+    """Return whether a line after an exception may not belong to it. Further lines of a plain Python message look like any other output."""
+    if exception["line"].startswith(b"Exception in thread"):
+        return False  # A JVM prints this text only for an uncaught exception.
+    # This offset in `trace` lies in the last line that certainly belongs to the exception.
+    offset = trace.rfind(b"\n\tat ") + 1
+    if exception["line"].startswith((b"pyspark.", b"py4j.")):  # Spark's long messages end with an empty line.
+        offset = max(offset, trace.rfind(b"\n\n"))
+    if _starts_with_line_break(exception):
+        offset = max(offset, len(trace) - len(trace.lstrip()))
+    later_lines = exception.string[exception.end() + offset :].partition(b"\n")[2].decode(errors="replace")
+    return any(not line[0].isspace() for line in _select_last_program_output(later_lines))
 
 
 def _collapse_framework_frames(log: bytes) -> bytes:
@@ -107,9 +184,9 @@ def _summarize_exception(log: bytes, tail_start: int) -> list[bytes]:
         return []
     is_in_tail = last.start() >= tail_start
     frames = [] if is_in_tail else _user_code_frames(last[0], trace)
-    if _WORKER_EXIT in last[1] + trace:
-        return [last[1], _WORKER_EXIT_CAUSE, *frames]
-    return [] if is_in_tail else [last[1], *_CAUSE.findall(trace)[-1:], *frames]
+    if _WORKER_EXIT in last["line"] + trace:
+        return [last["line"], _WORKER_EXIT_CAUSE, *frames]
+    return [] if is_in_tail else [*_describe_exception(last, trace), *frames]
 
 
 def _user_code_frames(python_trace: bytes, jvm_trace: bytes) -> list[bytes]:

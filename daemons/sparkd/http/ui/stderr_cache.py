@@ -15,6 +15,7 @@ from ...core.crash_loop import is_in_crash_loop
 from ...core.entities import Driver
 from ...core.states import DriverState
 from ...util.clock import unix_time_ms
+from ...util.stderr_excerpt import describe_last_lines
 from ...util.tasks import Tasks
 from ..log_relay import Tail
 from . import formatting as ui_format
@@ -36,6 +37,7 @@ class StderrView:
     exception: str = ""
     cause: str = ""
     is_copy: bool = False
+    last_lines: str = ""  # Set if no exception has ended the program. `exception` may then have been handled.
 
 
 @dataclass(slots=True)
@@ -86,7 +88,8 @@ class StderrCache:
         text, exception = (ui_format.decode_log_for_display(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
         # The frames name the job's own files by their long paths on the worker.
         exception = re.sub(rf'(?m)^(  File ")[^"\n]*/{re.escape(driver.id)}/\d+/', r"\1", exception)
-        entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause, is_copy=tail.is_copy)
+        last_lines = "" if tail.error else describe_last_lines(text)
+        entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause, is_copy=tail.is_copy, last_lines=last_lines)
 
     async def close(self) -> None:
         """Cancel the requests that are in progress."""

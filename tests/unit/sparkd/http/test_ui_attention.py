@@ -184,6 +184,14 @@ async def test_each_exception_is_fetched_once(harness: UiHarness, fake_stderr: F
     assert "KeyError: '<b>id</b>' Exited with code 3." in row(markup, f"attention-job-{failed[0]}")
 
 
+async def test_a_failure_without_an_exception_shows_its_last_lines(harness: UiHarness, fake_stderr: FakeStderr) -> None:
+    driver = harness.cluster.find_driver(fail(harness, "load"))
+    fake_stderr.tails = {driver.id: Tail("psql: no such table\n")}
+    causes = failure_causes.FailureCauses(FakeMaster(harness))
+    await until(lambda: not causes.get_cause_and_prefetch_exception(driver).pending)
+    assert causes.get_cause_and_prefetch_exception(driver).exception == "Last lines of stderr:\npsql: no such table"
+
+
 @pytest.mark.parametrize("prefix", [81, 150, 900])
 def test_long_names_have_different_rows_and_tooltips(harness: UiHarness, prefix: int) -> None:
     names = ["x" * prefix + suffix for suffix in ("-2027-01-01", "-2027-01-02")]

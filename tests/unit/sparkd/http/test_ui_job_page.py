@@ -17,7 +17,7 @@ from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport, Wor
 from sparkd.http.log_relay import Tail
 from sparkd.http.ui.views import driver_or_executor_row
 from sparkd.processes.supervise import Exit, decide_restart
-from sparkd.util.stderr_excerpt import build_excerpt, exception_summary
+from sparkd.util.stderr_excerpt import build_excerpt, exception_summary, last_exception
 
 #: The end of a PySpark job's stderr after an error in a task. PySpark misplaces the underlines of the frames that it rebuilds.
 STDERR = b"""Traceback (most recent call last):
@@ -38,6 +38,8 @@ ValueError: could not convert string to float: '<12,50>'
 
 class Jobs(UiHarness):
     """A cluster with one worker that has two cores."""
+
+    stderr = STDERR
 
     def __init__(self) -> None:
         super().__init__()
@@ -64,11 +66,14 @@ class Jobs(UiHarness):
 
 @pytest.fixture
 def jobs(monkeypatch: pytest.MonkeyPatch) -> Jobs:
+    harness = Jobs()
+
     async def tail(_, driver) -> Tail:
-        return Tail("the end", exception=exception_summary(STDERR.replace(b"{id}", driver.id.encode())))
+        log = harness.stderr.replace(b"{id}", driver.id.encode())
+        return Tail(build_excerpt(log, False).tail, exception=exception_summary(log), error=last_exception(log))
 
     monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", tail)
-    return Jobs()
+    return harness
 
 
 def test_the_box_starts_with_the_exception(jobs: Jobs) -> None:
@@ -77,6 +82,15 @@ def test_the_box_starts_with_the_exception(jobs: Jobs) -> None:
     assert jobs.box(driver_id) == (
         "ValueError: could not convert string to float: '<12,50>' File \"orders.py\", line 5, in parse_amount"
         " return float(text) exit code 1"
+    )
+
+
+def test_the_box_starts_with_the_last_lines_after_a_handled_exception(jobs: Jobs) -> None:
+    jobs.stderr += b"checked\n" * 60 + b"14 rows failed <validation>\n"
+    driver_id = jobs.run()
+    jobs.end(driver_id, "FAILED", 1, "exit code 1")
+    assert jobs.box(driver_id).startswith(
+        "Last lines of stderr: checked checked 14 rows failed <validation> exit code 1 Last exception in stderr"
     )
 
 

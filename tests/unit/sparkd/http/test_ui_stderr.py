@@ -118,4 +118,4 @@ def test_result_is_cached_and_then_fetched_again() -> None:
         assert cache.get_cached_stderr(driver) == StderrView(problem="The worker is down.")
     now_s += stderr_cache.REFRESH_S
     asyncio.run(cache.refresh_if_stale(driver))
-    assert cache.get_cached_stderr(driver) == StderrView("Traceback")
+    assert cache.get_cached_stderr(driver) == StderrView("Traceback", last_lines="Last lines of stderr:\nTraceback")

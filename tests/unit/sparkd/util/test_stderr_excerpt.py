@@ -2,11 +2,21 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
-from sparkd.util.stderr_excerpt import LINE_LENGTH, TAIL_BYTES, Excerpt, build_excerpt
+from sparkd.util.stderr_excerpt import (
+    LINE_LENGTH,
+    TAIL_BYTES,
+    Excerpt,
+    build_excerpt,
+    describe_last_lines,
+    exception_summary,
+    last_exception,
+)
 
 #: The output of real drivers on Spark 3.5.9 and 4.3.0, with shortened paths.
 RECORDED = Path(__file__).parents[1] / "fixtures/stderr"
@@ -88,3 +98,67 @@ def test_the_frames_of_libraries_do_not_displace_the_programs_frame() -> None:
 def test_a_program_in_a_directory_named_pyspark_keeps_its_frames() -> None:
     log = PYTHON.replace("job.py", "/srv/pyspark/job.py")
     assert build_excerpt((log + FRAMES).encode(), False).tail == f"{log}\t... 50 framework frame(s)\n"
+
+
+def run_python(directory: Path, program: str) -> bytes:
+    """Return the stderr of a program, followed by Spark's shutdown records."""
+    (directory / "job.py").write_text(program)
+    return subprocess.run([sys.executable, "job.py"], cwd=directory, capture_output=True, check=False).stderr + 3 * RECORD.encode()
+
+
+@pytest.mark.parametrize("later", ["", "print(60 * 'checked\\n', file=sys.stderr)", f"print({RECORD!r}, file=sys.stderr)"])
+def test_a_handled_exception_is_not_the_cause(tmp_path: Path, later: str) -> None:
+    log = run_python(
+        tmp_path, f"import logging, sys\ntry: 1 / 0\nexcept Exception: logging.exception('a')\n{later}\nsys.exit('14 rows failed')"
+    )
+    assert last_exception(log) == ""
+    assert describe_last_lines(build_excerpt(log, False).tail).endswith("\n14 rows failed")
+
+
+@pytest.mark.parametrize(
+    ("program", "expected"),
+    [
+        ("x = (", "SyntaxError: '(' was never closed"),
+        ("if 1:\nx", "IndentationError: expected an indented block after 'if' statement on line 1"),
+        ("raise ValueError('\\n3 columns are missing')", "ValueError:\n3 columns are missing"),
+        ("raise ValueError('\\n  no id\\n  no day\\n')", "ValueError:\nno id\nno day"),
+        (
+            "try: int('a')\nexcept Exception as e: raise ExceptionGroup('loads', [KeyError(1), e]) from None",
+            "ExceptionGroup: loads (2 sub-exceptions)\nKeyError: 1\nValueError: invalid literal for int() with base 10: 'a'",
+        ),
+    ],
+)
+def test_each_form_of_an_uncaught_exception_is_found(tmp_path: Path, program: str, expected: str) -> None:
+    log = run_python(tmp_path, program)
+    assert last_exception(log) == expected
+    assert exception_summary(log).startswith(expected)
+
+
+@pytest.mark.parametrize(
+    "later",
+    [
+        "INFO:py4j.clientserver:Closing down clientserver connection\n",
+        f"{RECORD}java.io.IOException: closed\n{FRAMES}",
+        "2027-01-01 12:00:00,123 INFO SparkContext: Successfully stopped SparkContext\n",
+        f"Exception ignored in: <function A.__del__>\n{PYTHON}OSError: closed\n",
+    ],
+)
+def test_the_output_of_the_shutdown_does_not_hide_an_uncaught_exception(later: str) -> None:
+    assert last_exception(f"{PYTHON}KeyError: 1\n{later}".encode()) == "KeyError: 1"
+
+
+def test_a_long_message_of_spark_belongs_to_its_exception() -> None:
+    error = "pyspark.errors.exceptions.captured.AnalysisException: [UNRESOLVED_COLUMN] x;"
+    log = f"{PYTHON}{error}\n'Project ['x]\n+- Range (0, 1)\n\n"
+    assert last_exception((log + RECORD).encode()) == error
+    assert last_exception(f"{log}14 rows failed\n".encode()) == ""
+
+
+@pytest.mark.parametrize("path", sorted(RECORDED.iterdir()), ids=lambda path: path.name)
+def test_the_exception_of_a_real_driver_is_its_cause(path: Path) -> None:
+    assert last_exception(path.read_bytes())
+
+
+def test_the_last_lines_are_labelled() -> None:
+    assert describe_last_lines("a\nb\n\nc\npsql: no such table\n") == "Last lines of stderr:\nb\nc\npsql: no such table"
+    assert describe_last_lines(RECORD) == ""
