@@ -82,6 +82,16 @@ class Job:
         return entity.state.value
 
     @property
+    def searched_states(self) -> tuple[str, ...]:
+        """The states that select the job. A completed application is FINISHED even if its job has failed, so its state does not count."""
+        return (self.state, *(app.state for app in self.applications if not app.state.is_final))
+
+    @property
+    def searched_users(self) -> tuple[str, ...]:
+        """The names that select the job in a filter for users."""
+        return (self.user, _submitter_name(self.entity), *(app.description.user for app in self.applications))
+
+    @property
     def submitted_ms(self) -> int:
         """The Unix time of the submission or registration."""
         return self.entity.submitted_ms if isinstance(self.entity, Driver) else self.entity.registered_ms
@@ -178,11 +188,11 @@ class JobFilter:
 
     def matches_job(self, cluster: Cluster, job: Job) -> bool:
         """Return whether a job matches all fields. A job also matches its applications' users, and an active application's state."""
-        if self.state and self.state not in (job.state, *(app.state for app in job.applications if not app.state.is_final)):
+        if self.state and self.state not in job.searched_states:
             return False
         if self.queue and self.queue != queue_name(cluster, job.entity):
             return False
-        if self.user and self.user not in (job.user, _submitter_name(job.entity), *(app.description.user for app in job.applications)):
+        if self.user and not search.contains_name(self.user, job.searched_users):
             return False
         if not self.name:
             return True

@@ -228,12 +228,13 @@ def encode_worker_listing(cluster: Cluster, max_bytes: int | None) -> Steps[Json
 
 
 def split_queued_and_placed_drivers(cluster: Cluster) -> Steps[tuple[list[Driver], list[Driver]]]:
-    """Return two lists, each in submission order: the queued drivers, and all other active drivers."""
+    """Return two lists, each in submission order: the queued drivers that can run, and the active drivers that are not queued."""
     queued: list[Driver] = []
     placed: list[Driver] = []
+    runnable = cluster.runnable_drivers()
 
     def partition_driver_batch(batch: Sequence[Driver]) -> None:
-        queued.extend([each for each in batch if each.state in _QUEUED])
+        queued.extend([each for each in batch if each in runnable])
         placed.extend([each for each in batch if each.state not in _QUEUED])
 
     yield from visit_in_batches(list(cluster.drivers.values()), partition_driver_batch)

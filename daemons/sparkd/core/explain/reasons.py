@@ -302,7 +302,7 @@ def _explain_queued_driver(cluster: ClusterState, driver: Driver, ahead: int | N
         return []  # The warning about the job's size follows, and the position in the queue does not matter.
     sentences = []
     if ahead is None:
-        ahead = cluster.driver_queue.count_entries_ahead(driver.id)
+        ahead = waiting.count_drivers_ahead(cluster, driver)
     if cluster.policy.users_take_turns:
         sentences.append("The users of its queue take turns, and each user's drivers start in the order of their submission.")
     elif ahead:

@@ -104,6 +104,32 @@ def waiting_reason(cluster: ClusterState, entity_id: str) -> str:
     return _application_waiting_reason(cluster, application) if application is not None else ""
 
 
+class RunnableDrivers:
+    """Selects the queued drivers that could run on the idle workers. The queue can be long, so each request is evaluated only once."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster = cluster
+        self._results: dict[Shape, bool] = {}
+
+    def __contains__(self, driver: Driver) -> bool:
+        """Return whether a driver is queued, and could run on the idle workers."""
+        shape = self._cluster.driver_queue.find_entry_requirements(driver.id)
+        if shape is None:
+            return False
+        if shape not in self._results:
+            job = self._cluster.job_of_driver(driver)
+            if not isinstance(shape, Request) or shape.executor is None:  # The drivers with this shape can have different executors.
+                job = job._replace(executor=None)
+            self._results[shape] = self._cluster.ledger.evaluate_job_fit(job).obstacle is None
+        return self._results[shape]
+
+
+def count_drivers_ahead(cluster: ClusterState, driver: Driver) -> int:
+    """Return the number of queued drivers that were submitted before this driver, without those that cannot run."""
+    runnable = RunnableDrivers(cluster)
+    return sum(other.number < driver.number and other in runnable for other in cluster.drivers.values())
+
+
 def start_delay_reason(cluster: ClusterState, driver: Driver) -> str:
     """Return why a queued driver may not start even on free capacity, or ""."""
     if cluster.deadlines.get_deadline(("driver", driver.id, 0)) is None:
@@ -190,11 +216,11 @@ def _application_waiting_reason(cluster: ClusterState, application: Application)
 def _describe_missing_capacity(cluster: ClusterState, shape: Shape) -> str:
     if OR in shape[2]:
         return "Detecting its Spark version"
-    return (
-        ""
-        if cluster.capacity.first_fitting_worker_index(shape) >= 0
-        else f"No worker has {shape[0]} core(s) and {shape[1]} MiB free{' and unreserved' if cluster.reservations else ''}"
-    )
+    if cluster.capacity.first_fitting_worker_index(shape) >= 0:
+        return ""
+    if not any(worker.is_schedulable for worker in cluster.workers.values()):
+        return "No worker is available"
+    return f"No worker has {shape[0]} core(s) and {shape[1]} MiB free{' and unreserved' if cluster.reservations else ''}"
 
 
 def deadlocked_drivers(cluster: ClusterState) -> list[Driver]:

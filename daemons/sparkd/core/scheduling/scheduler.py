@@ -292,10 +292,10 @@ class ShapeQueue(Generic[K]):
             self._ready.add(new)
         return set(moved)
 
-    def count_entries_ahead(self, key: K) -> int:
-        """Return how many keys come before this one."""
-        mine = self._members[key][0]
-        return sum(order < mine for order, _ in self._members.values())
+    def find_entry_requirements(self, key: K) -> Shape | None:
+        """Return the requirements of a key, or None if the key is not queued."""
+        entry = self._members.get(key)
+        return entry[1] if entry else None
 
     def remove_entry(self, key: K) -> None:
         """Remove a key, if it is queued."""

@@ -545,16 +545,17 @@ def search_cluster_view_steps(view: ClusterView, text: str) -> Steps[ClusterView
         return _displayed_queue_name(cluster, each) if cluster is not None else ""
 
     def driver_search_text(each: Driver) -> str:
-        state = f"{each.state} crash loop" if each.recent_starts and is_in_crash_loop(each, now_ms) else each.state
+        crash_loop = "crash loop" if each.recent_starts and is_in_crash_loop(each, now_ms) else ""
         description = each.description
         names = f"{description.name}\n{each.display_title}\n{description.environment.get(SCHEDULE_VARIABLE, '')}"
-        return f"{each.id}\n{names}\n{state}\n{each.worker_address}\n{description.submitted_by}\n{queue_search_text(each)}"
+        return f"{each.id}\n{names}\n{crash_loop}\n{each.worker_address}\n{description.submitted_by}\n{queue_search_text(each)}"
 
     def application_search_text(each: Application) -> str:
-        return f"{each.id}\n{each.description.name}\n{each.description.user}\n{each.state}\n{queue_search_text(each)}"
+        return f"{each.id}\n{each.description.name}\n{each.description.user}\n{queue_search_text(each)}"
 
     def job_search_text(each: Job) -> str:
-        return "\n".join([driver_search_text(each.driver) if each.driver else "", *map(application_search_text, each.applications)])
+        driver_text = driver_search_text(each.driver) if each.driver else ""
+        return "\n".join([driver_text, *each.searched_states, *map(application_search_text, each.applications)])
 
     workers = yield from select_matching_items(view.workers, lambda row: f"{row.id}\n{row.host}:{row.port}\n{row.state}")
     running = yield from select_matching_items(view.jobs.running, job_search_text)
