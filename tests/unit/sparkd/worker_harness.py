@@ -9,6 +9,7 @@ import signal
 import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
+from unittest import mock
 
 import async_polling
 from polling import DEADLINE_S
@@ -131,7 +132,7 @@ class Master:
 
 
 @contextlib.asynccontextmanager
-async def working(given: WorkerSettings, how: str = "stop") -> AsyncIterator[Worker]:
+async def working(given: WorkerSettings, how: str = "stop", log_copy_timeout_s: float = 0) -> AsyncIterator[Worker]:
     """Run a worker in this process. At exit, `how` selects whether it stops or leaves its processes."""
     worker = Worker(given)
     task = asyncio.create_task(worker.run())
@@ -139,8 +140,9 @@ async def working(given: WorkerSettings, how: str = "stop") -> AsyncIterator[Wor
         await until(lambda: worker.worker_id() or task.done(), "worker runs")
         yield worker
     finally:
-        worker._request_shutdown(how)
-        assert await task == 0
+        with mock.patch.object(worker_module, "LOG_COPY_TIMEOUT_S", log_copy_timeout_s):  # The scripted master copies no logs.
+            worker._request_shutdown(how)
+            assert await task == 0
 
 
 class Separate:
@@ -175,6 +177,7 @@ class Separate:
 
 def main() -> None:
     worker_module.FINAL_ACK_TIMEOUT_S = DEADLINE_S / 2  # The scripted master always acknowledges, but can be slow.
+    worker_module.LOG_COPY_TIMEOUT_S = 0
     os.environ.pop("INVOCATION_ID", None)  # The worker must not query the systemd unit that runs the tests.
     sys.exit(asyncio.run(worker_module.run_worker(settings(Path(sys.argv[1]), int(sys.argv[2])))))
 

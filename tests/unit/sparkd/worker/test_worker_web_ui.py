@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 
 import aiohttp
-from worker_harness import Master, settings, until, working
+from polling import DEADLINE_S
+from worker_harness import Master, settings, shell, until, working
 
 from sparkd.core.values import Epoch
+from sparkd.http.saved_logs import TAIL_BYTES
 from sparkd.rpc import messages as wire
 from sparkd.worker.daemon import Worker
 
@@ -33,4 +36,21 @@ async def test_the_last_leader_decides_whether_credentials_are_required(tmp_path
         master.send(wire.Leading(Epoch("c1", 3)))  # A leader of 0.8.0 reads logs without credentials.
         await master.registered(3)
         assert (await get(worker, "/json/"))[0] == 200
+    await master.stop()
+
+
+async def test_a_stopping_worker_waits_until_the_leader_has_copied_the_logs(tmp_path: Path) -> None:
+    async def copy_logs(worker: Worker) -> list[tuple[int, bytes]]:
+        await until(worker.finished_processes)
+        await asyncio.sleep(0.5)  # A worker that does not wait closes its port meanwhile.
+        return [await get(worker, f"/output?owner=driver-1&number=1&stream={name}&length={TAIL_BYTES}") for name in ("stdout", "stderr")]
+
+    master = await Master().start()
+    async with working(settings(tmp_path, master.port), log_copy_timeout_s=DEADLINE_S) as worker:
+        assert (await master.registered()).worker.master_url == f"spark://127.0.0.1:{master.port}"
+        master.launch(shell(f"echo started; touch {tmp_path}/started; exec sleep 600"))
+        await master.report("RUNNING")
+        await until((tmp_path / "started").exists)
+        copy = asyncio.create_task(copy_logs(worker))
+    assert await copy == [(200, b"started\n"), (200, b"")]
     await master.stop()
