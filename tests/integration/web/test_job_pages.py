@@ -114,6 +114,42 @@ def test_the_masters_copy_replaces_the_log_of_a_stopped_worker(page: Page, tmp_p
         expect(page.locator("#log-copy")).to_be_visible()
 
 
+def test_the_masters_copy_the_log_of_a_driver_that_a_stopping_worker_terminates(page: Page, tmp_path: Path) -> None:
+    with LocalCluster(tmp_path / "up", Shape(masters=1, workers=1, recovery="filesystem")) as cluster:
+        driver_id = cluster.submit("sh", "-c", f"echo halfway; touch {tmp_path}/started; exec sleep 600")
+        until((tmp_path / "started").exists)
+        cluster.stop("worker-1")
+        page.goto(f"{leader_url(cluster)}/logs/?driverId={driver_id}&attempt=1")
+        expect(page.locator("#log")).to_have_text("halfway")
+        expect(page.locator("#log-copy")).to_be_visible()
+
+
+def test_follow_leads_to_the_next_attempt(page: Page, cluster: LocalCluster, tmp_path: Path) -> None:
+    script = f"mkdir {tmp_path}/ran || exec echo second; until test -e {tmp_path}/go; do sleep 0.1; done; exit 1"
+    driver_id = cluster.submit("sh", "-c", script, retries=1)
+    until((tmp_path / "ran").exists)
+    page.goto(f"{leader_url(cluster)}/logs/?driverId={driver_id}")
+    page.get_by_label("Follow").check()
+    (tmp_path / "go").touch()
+    expect(page.get_by_role("link", name="Open attempt 2")).to_be_visible()
+    cluster.wait_driver(driver_id, "FINISHED")
+    page.get_by_role("link", name="Open attempt 2").click()
+    expect(page.locator("#log")).to_have_text("second")
+    page.get_by_role("link", name="Attempt 1").click()
+    expect(page.get_by_role("link", name="Open attempt 2")).to_be_visible()
+
+
+def test_a_phone_shows_the_last_lines_of_a_shell_job_and_large_buttons(page: Page, cluster: LocalCluster) -> None:
+    driver_id = cluster.submit("sh", "-c", "echo psql: no such table >&2; exit 1")
+    cluster.wait_driver(driver_id, "FAILED")
+    page.set_viewport_size({"width": 390, "height": 844})
+    open_job(page, cluster, driver_id)
+    expect(page.locator("#last-lines pre")).to_have_text("psql: no such table")
+    assert page.locator(".buttons a").first.bounding_box()["height"] >= 44
+    page.goto(leader_url(cluster))
+    assert page.get_by_role("button", name="Apply").bounding_box()["height"] >= 44
+
+
 def test_a_failover_with_filesystem_recovery(page: Page, tmp_path: Path) -> None:
     with LocalCluster(tmp_path / "up", Shape(masters=2, workers=1, recovery="filesystem")) as cluster:
         old = leading(cluster)

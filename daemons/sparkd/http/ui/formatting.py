@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Final
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from ...shared.secret_keys import REDACTED as REDACTED
 from ...shared.secret_keys import redact_arguments as redact_arguments
@@ -150,6 +150,11 @@ def url_origin(url: str) -> str:
         return ""
     parts = urlsplit(url)
     return f"{parts.scheme}://{parts.netloc}"
+
+
+def job_page_path(job_id: str, is_driver: bool) -> str:
+    """Return the path of a driver's or an application's page, relative to the root of the leader's web UI."""
+    return ("driver/?driverId=" if is_driver else "app/?appId=") + quote(job_id, safe="")
 
 
 def split_command_line(command: str) -> list[str]:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from ...coordination.api import MasterAddress
+from ...core.entities import Worker
 from ...core.states import MasterStatus
 from ...settings import RecoverySettings
+from ...util.master_names import join_master_urls
 from ..interfaces import MasterInterface
 from . import formatting as ui_format
 
@@ -39,8 +42,16 @@ class Masthead:
 
     @property
     def all_masters_url(self) -> str:
-        """The spark:// URL of all masters, sorted so that it does not change after a failover."""
-        return "spark://" + ",".join(sorted({link.url.removeprefix("spark://") for link in self.masters}))
+        """The spark:// URL of the masters in the election."""
+        return join_master_urls(link.url for link in self.masters)
+
+
+def select_master_url(masters: Iterable[MasterAddress], workers: Iterable[Worker]) -> str:
+    """Return the URL for clients. The election lacks the masters that are down, so a longer URL of most workers takes precedence."""
+    running = join_master_urls(master.url for master in masters)
+    configured = Counter(worker.info.master_url for worker in workers if worker.connected and worker.info.master_url)
+    most_common = max(configured, key=configured.__getitem__, default="")
+    return most_common if most_common.count(",") > running.count(",") else running
 
 
 def build_page_header(daemon: MasterInterface) -> Masthead:

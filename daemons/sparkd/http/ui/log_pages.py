@@ -35,10 +35,11 @@ TEXT_HEADERS = {
 
 
 class NoLog(Exception):
-    """A log cannot be shown. `status` is the HTTP status code, and the message gives the reason."""
+    """A log cannot be shown. `status` is the HTTP status code, and the message gives the reason. `job_path` leads to the job."""
 
-    def __init__(self, status: int, why: str) -> None:
+    def __init__(self, status: int, why: str, job_path: str = "") -> None:
         super().__init__(why)
+        self.job_path = job_path
         self.status = status
 
 
@@ -57,6 +58,11 @@ class LogName:
         if self.kind == "driver":
             return {"driverId": self.owner, "attempt": str(self.number)}
         return {"appId": self.owner, "executorId": str(self.number)}
+
+    @property
+    def job_path(self) -> str:
+        """The path of the job's page on the leader."""
+        return ui_format.job_page_path(self.owner, is_driver=self.kind == "driver")
 
     @property
     def attempt_or_executor_label(self) -> str:
@@ -85,6 +91,12 @@ class Log:
     ended: bool
     read: Callable[[int | None, int], Awaitable[LogPart]]
     attempts: Sequence[int] = ()
+    awaits_retry: bool = False  # The job is queued for another attempt.
+
+    @property
+    def next_attempt(self) -> int | None:
+        """The first later attempt that was launched."""
+        return next((number for number in self.attempts if number > (self.name.number or 0)), None)
 
 
 OpenLog = Callable[[web.Request], Awaitable[Log]]
@@ -154,7 +166,8 @@ async def _handle_log_page(open_log: OpenLog, render: Render, request: web.Reque
         log = await open_log(request)
         start, part = await asyncio.gather(log.read(0, 0), log.read(offset, length))
     except NoLog as error:
-        return render(request, "message.html.j2", {"heading": "Log not available", "text": str(error)}, error.status)
+        message = {"heading": "Log not available", "text": str(error), "job_path": error.job_path}
+        return render(request, "message.html.j2", message, error.status)
     found = part.found
     values = {
         "log": log,
@@ -167,7 +180,10 @@ async def _handle_log_page(open_log: OpenLog, render: Render, request: web.Reque
 
 
 async def _handle_log_range(open_log: OpenLog, request: web.Request) -> web.Response:
-    """Return a byte range for Follow. X-Log-Ended is true if the process writes no more output."""
+    """Return a byte range for Follow.
+
+    X-Log-Ended is true if the process writes no more output. X-Log-Next-Attempt is the number of a later attempt, or "queued".
+    """
     try:
         log = await open_log(request)
         part = await log.read(*parse_byte_range(request.query))
@@ -175,6 +191,8 @@ async def _handle_log_range(open_log: OpenLog, request: web.Request) -> web.Resp
         return plain_text_response(error.status, str(error))
     response = log_slice_response(part.found)
     response.headers["X-Log-Ended"] = "true" if log.ended else "false"
+    if log.next_attempt or log.awaits_retry:
+        response.headers["X-Log-Next-Attempt"] = str(log.next_attempt or "queued")
     return response
 
 

@@ -56,14 +56,15 @@ class MasterLogs:
         try:
             source = log_relay.locate_log_source(cluster, name.owner, selection)
         except BadBody as error:
-            raise NoLog(error.status, str(error)) from None
+            raise NoLog(error.status, str(error), name.job_path) from None
         name = replace(name, number=source.number)
         if source.worker and source.worker.protocol != "sparkd" and (url := ui_format.safe_url(source.worker.web_ui)):
             query = urlencode({**name.driver_or_executor_url_params, "logType": name.stream})
             raise web.HTTPFound(f"{self._pages.settings.page_of(url, source.worker.id)}/logPage/?{query}")
         job = Job(entity)
         attempts = [row.number for row in attempt_rows(job.driver)] if job.driver else []
-        return Log(name, job.name, source.ended, partial(self._read_log_part, source, name), attempts)
+        awaits_retry = job.driver is not None and job.driver.state.is_queued and source.number < source.latest
+        return Log(name, job.name, source.ended, partial(self._read_log_part, source, name), attempts, awaits_retry)
 
     async def _read_log_part(self, source: log_relay.Source, name: LogName, offset: int | None, length: int) -> LogPart:
         assert self._session is not None  # noqa: S101 the session is created at startup
@@ -73,5 +74,6 @@ class MasterLogs:
                 self._session, settings.web.tls, source, wanted, uploads_directory(settings)
             )
         except log_relay.Unavailable as error:
-            raise NoLog(HTTPStatus.BAD_GATEWAY if error.reason == "unreachable" else HTTPStatus.NOT_FOUND, str(error)) from None
+            status = HTTPStatus.BAD_GATEWAY if error.reason == "unreachable" else HTTPStatus.NOT_FOUND
+            raise NoLog(status, str(error), name.job_path) from None
         return LogPart(found, is_copy, log_relay.incomplete_log_warning(source, found))

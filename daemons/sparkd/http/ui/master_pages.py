@@ -331,6 +331,7 @@ class MasterPages:
             values |= yield from self._build_attention_and_schedules(request, cluster, view.jobs, wanted, filters)
             values |= {
                 "view": view,
+                "master_url": ui_head.select_master_url(self.daemon.masters(), cluster.workers.values()),
                 "totals": ui_views.compute_cluster_totals(view),
                 "queues": cluster.queue_statuses(),
                 "reservations": _select_table_page(request, cluster.reservation_statuses(), ui_views.HISTORY_ROWS, "reservations"),
@@ -525,7 +526,12 @@ class MasterPages:
         repeat_writes = form.get("repeatWrites", [""])[0] == "true"
         answer = await kill(wanted, give_up, repeat_writes)
         if not answer.ok:
-            return self.render_message_page(request, HTTPStatus.CONFLICT, "Kill failed", answer.message)
+            cluster = scope.visible_cluster(self.daemon, request)
+            job = _find_displayed_job(cluster, wanted) if cluster is not None else None
+            values = {"heading": "Kill failed", "text": answer.message}
+            if job is not None:
+                values["job_path"] = ui_format.job_page_path(job.id, is_driver=job.driver is not None)
+            return self.render_uncached_page(request, "message.html.j2", values, HTTPStatus.CONFLICT)
         raise web.HTTPSeeOther(f"{'../' if request.path.endswith('/') else './'}?{parameter}={quote(wanted, safe='')}")
 
     async def decommission_workers(self, request: web.Request) -> web.Response:

@@ -185,3 +185,9 @@ async def test_a_log_on_an_apache_worker_opens_on_that_worker(site: Site) -> Non
 
 def test_a_file_name_has_only_safe_characters() -> None:
     assert file_name_for_download(LogName("executor", '../a".html\r\n', 3, "stderr"), True) == "---a--html---executor-3-stderr.txt"
+
+
+async def test_the_error_for_an_unreachable_worker_links_to_the_job(site: Site) -> None:
+    await site.worker_client.running.close()
+    async with site.get("leader", "") as response:
+        assert response.status == 502 and f'href="../driver/?driverId={site.driver_id}"' in await response.text()

@@ -316,6 +316,17 @@
     log.hidden = false;
     log.scrollTop = log.scrollHeight;
   }
+  function finishFollowing(box, nextAttempt) {
+    box.closest("label").remove();
+    put($("log-status"), "The process has ended.");
+    if (!nextAttempt) return;
+    const query = new URL(box.dataset.from, location.href).searchParams;
+    query.set("attempt", nextAttempt);
+    const link = document.createElement("a");
+    link.href = `?${query}`;
+    link.textContent = `Open attempt ${nextAttempt}`;
+    $("log-status").append(" ", link);
+  }
   async function followLog() {
     const box = $("follow");
     if (reading || !box?.checked) return;
@@ -330,8 +341,10 @@
         if (end > begin) appendOutput(range, await answer.arrayBuffer(), begin, end);
         if (total) put($("log-range"), `${size(Number(range.begin))} – ${size(end)} of ${size(total)}`);
         const ended = end === total && answer.headers.get("X-Log-Ended") === "true";
-        put($("log-status"), ended ? "The process has ended." : "");
-        if (ended) box.closest("label").remove();
+        const next = answer.headers.get("X-Log-Next-Attempt");
+        if (ended && next === "queued") put($("log-status"), "The process has ended. The next attempt is queued.");
+        else if (ended) finishFollowing(box, next);
+        else put($("log-status"), "");
         if (end < total) delay = 100;
       } else put($("log-status"), await answer.text());
     } catch {
