@@ -81,7 +81,7 @@ def test_explain_says_why_a_driver_is_queued() -> None:
     first = harness.submit(a_driver(2))
     second = harness.submit(a_driver(2))
     assert_explains(harness, first, "No worker", "ALIVE")
-    assert_explains(harness, second, "1 driver(s)", "ahead")
+    assert "ahead" not in " ".join(harness.cluster.explain_entity_state(second))  # Without workers, the first driver may never fit.
     harness.add_worker("w1", cores=1)
     assert_explains(harness, first, "the largest has 1 core(s)", "4096 MiB")
     harness.add_worker("w2", cores=3)

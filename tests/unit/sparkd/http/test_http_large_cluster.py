@@ -20,7 +20,7 @@ from polling import DEADLINE_S, NEVER_S
 from sparkd.client import rest as sparkd_client
 from sparkd.core.cluster import Cluster
 from sparkd.core.entities import Attempt
-from sparkd.core.events import KillDriver, RegisterApplication, SubmitDriver, WorkerRegistered
+from sparkd.core.events import KillDriver, RegisterApplication, SubmitDriver, WorkerDisconnected, WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue, ResourceProfile, Upload
 from sparkd.http import pacing, uploads
@@ -41,6 +41,9 @@ def master_with(count: int, description: DriverDescription = UNPLACEABLE) -> Fak
     """Return a leader with `count` queued drivers, followed by one running driver."""
     daemon = FakeMaster()
     daemon.handle(WorkerRegistered(WORKER))
+    if description.resource_amounts:  # The drivers wait for this worker to reconnect.
+        daemon.handle(WorkerRegistered(replace(WORKER, id="with-gpu", port=1, resources={"gpu": ("0",)})))
+        daemon.handle(WorkerDisconnected("with-gpu"))
     for _ in range(count):
         daemon.handle(SubmitDriver(0, description))
     daemon.handle(SubmitDriver(0, DriverDescription("command", argv=("last",))))
@@ -50,7 +53,7 @@ def master_with(count: int, description: DriverDescription = UNPLACEABLE) -> Fak
 @functools.cache
 def long_queue() -> FakeMaster:
     """Return a leader with a long queue. The tests share this leader and must not change it."""
-    # A driver that is too large for all workers would be explained without its position in the queue.
+    # A driver that fits no worker would not count toward the positions in the queue.
     return master_with(QUEUED, DriverDescription("command", argv=("true",), resource_amounts={"gpu": 1}))
 
 
