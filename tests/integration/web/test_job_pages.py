@@ -51,7 +51,7 @@ def test_each_attempt_has_its_logs_and_the_page_starts_with_the_exception(page: 
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
     page.get_by_role("link", name="stderr of attempt 1").click()
     expect(page.locator("#log")).to_contain_text("KeyError: 'first'")
-    page.get_by_role("link", name="Attempt 2").click()
+    page.get_by_role("link", name="Attempt 2", exact=True).click()
     expect(page.locator("#log")).to_contain_text("<second>")
     for url in (page.url, f"http://127.0.0.1:{cluster.ports.workers[0].web}/logPage/?driverId={driver_id}&logType=stderr"):
         page.goto(url)
