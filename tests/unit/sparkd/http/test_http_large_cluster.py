@@ -42,7 +42,7 @@ def master_with(count: int, description: DriverDescription = UNPLACEABLE) -> Fak
     daemon = FakeMaster()
     daemon.handle(WorkerRegistered(WORKER))
     if description.resource_amounts:  # The drivers wait for this worker to reconnect.
-        daemon.handle(WorkerRegistered(replace(WORKER, id="with-gpu", port=1, resources={"gpu": ("0",)})))
+        daemon.handle(WorkerRegistered(replace(WORKER, id="with-gpu", port=2, resources={"gpu": ("0",)})))
         daemon.handle(WorkerDisconnected("with-gpu"))
     for _ in range(count):
         daemon.handle(SubmitDriver(0, description))
