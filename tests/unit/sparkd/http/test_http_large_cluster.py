@@ -280,7 +280,7 @@ async def test_the_summary_is_small_and_lists_running_drivers_first() -> None:
         summary = (await client.web("/json/?summary=true")).json
         assert [row["id"] for row in summary["activedrivers"]] == [ids[-1], *ids[:999]]
         assert (summary["activedriverscount"], summary["completeddriverscount"]) == (QUEUED + 1, 0)
-        assert (summary["status"], summary["aliveworkers"], len(summary["workers"])) == ("ALIVE", 1, 1)
+        assert (summary["status"], summary["aliveworkers"], len(summary["workers"])) == ("ALIVE", 1, 2)
         found = (await client.web(f"/json/lookup/drivers?ids={ids[5000]},unknown")).json
         assert [(row["id"], row["state"]) for row in found["drivers"]] == [(ids[5000], "SUBMITTED")]
 
