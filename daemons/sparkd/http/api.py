@@ -334,7 +334,7 @@ class _Api:
             async with self._long_polls:
                 await log_relay.wait_for_output_or_state_change(self._long_poll_session, self.daemon, locate_log_source, wait)
         source, settings = await build_and_wait_for_commit(self.daemon, locate_log_source), self.daemon.settings
-        return json_response(await log_relay.read_log_as_json(self._session, settings.web.tls, source, wanted, uploads_directory(settings)))
+        return json_response(await log_relay.read_log_as_json(self._session, settings, source, wanted, uploads_directory(settings)))
 
     async def get_job_progress(self, request: web.Request) -> web.Response:
         cluster = self.visible_cluster(request)

@@ -71,11 +71,11 @@ class LogSaver:
         if (cluster := self._daemon.cluster()) is None:
             return False
         try:
-            source, tls = log_relay.locate_log_source(cluster, ref.owner, {"attempt": str(ref.number)}), self._daemon.settings.web.tls
+            source, settings = log_relay.locate_log_source(cluster, ref.owner, {"attempt": str(ref.number)}), self._daemon.settings
             if source.worker_state is WorkerState.DEAD:
                 return False
             tails = {
-                name: await log_relay.read_log_from_worker(session, tls, source, log_relay.Range(name, None, saved_logs.TAIL_BYTES))
+                name: await log_relay.read_log_from_worker(session, settings, source, log_relay.Range(name, None, saved_logs.TAIL_BYTES))
                 for name in NAMES
             }
             data = saved_logs.pack_log_tails(str(ref), tails)

@@ -181,9 +181,10 @@ class Notifications:
         tail = await fetch_stderr_tail(self._master, driver) if driver and notifications.may_quote_stderr(schedule, driver) else Tail()
         is_still_waiting = result.scheduled_s == schedule.cursor_s and not result.driver_id
         obstacle = self._master.schedules.status(schedule.name).reason if is_still_waiting else ""
-        cause = notifications.describe_failure_cause(result, cluster, tail.cause, tail.error, obstacle)
         arguments = (*driver.description.argv, *driver.description.arguments) if driver else ()
-        # The search for many variables in a long exception must not delay the lease's renewal.
+        # The search for many variables in a long text must not delay the lease's renewal.
+        quoted = tail.error or await asyncio.to_thread(notifications.quote_lines_after_traceback, tail.text, schedule.submission, arguments)
+        cause = notifications.describe_failure_cause(result, cluster, tail.cause, quoted, obstacle)
         cause = await asyncio.to_thread(notifications.redact_failure_cause, cause, schedule.submission, arguments)
         return notifications.build_message(schedule, cause, driver is not None, self._cluster_name_and_web_urls(), url)
 

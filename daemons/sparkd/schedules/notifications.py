@@ -25,6 +25,7 @@ from ..shared.secret_keys import (
     redact_arguments,
     truncate_arguments,
 )
+from ..util.stderr_excerpt import describe_last_lines
 from . import cron
 from .ledger import MISSED
 
@@ -48,6 +49,8 @@ MAX_RETRY_AFTER_S = 3600.0
 MIN_REDACTED_LENGTH = 4
 #: This error omits the value, which may be a secret URL.
 INVALID_NAME = "--notify takes the name of a URL in spark_notification_urls, such as data-team, and not the URL itself"
+#: Stands for a hidden value until the text is shortened, so that no other value matches a part of REDACTED.
+_HIDDEN = "\0"
 #: Slack and Mattermost parse <...> even in a code block, and a backtick could end the block. Mattermost would display &lt; unchanged.
 _LOOKALIKES = str.maketrans("<>`", "\N{SINGLE LEFT-POINTING ANGLE QUOTATION MARK}\N{SINGLE RIGHT-POINTING ANGLE QUOTATION MARK}'")
 
@@ -116,11 +119,25 @@ def describe_failure_cause(result: Result, cluster: Cluster, stderr_cause: str, 
 def redact_failure_cause(cause: str, submission: Mapping[str, Json], run_arguments: Sequence[str] = ()) -> str:
     """Hide a submission's variables and secrets in a cause, and shorten the cause. `run_arguments` includes those of a backfill."""
     # The values are replaced before the text is shortened, because a truncated value would no longer match.
+    (cause,) = truncate_arguments([_replace_values(cause, submission, run_arguments)], MAX_CAUSE)
+    return redact(cause.replace(_HIDDEN, REDACTED))[: MAX_CAUSE + 1]
+
+
+def quote_lines_after_traceback(stderr_tail: str, submission: Mapping[str, Json], run_arguments: Sequence[str]) -> str:
+    """Return the last lines of stderr if a traceback precedes them. They may be the rest of that exception's message.
+
+    Other output stays out of a chat channel, because a shell's trace can have secrets that the leader does not know.
+    """
+    if "Traceback (most recent call last):" not in stderr_tail:
+        return ""
+    return describe_last_lines(_replace_values(stderr_tail, submission, run_arguments))
+
+
+def _replace_values(text: str, submission: Mapping[str, Json], run_arguments: Sequence[str]) -> str:
     forms = {form for value in _values_to_redact(submission, run_arguments) for form in _printed_forms_of_value(value)}
     for form in sorted(forms, key=len, reverse=True):
-        cause = cause.replace(form, "\0")
-    (cause,) = truncate_arguments([cause], MAX_CAUSE)
-    return redact(cause.replace("\0", REDACTED))[: MAX_CAUSE + 1]
+        text = text.replace(form, _HIDDEN)
+    return text
 
 
 def _values_to_redact(submission: Mapping[str, Json], run_arguments: Sequence[str]) -> Iterator[str]:
@@ -140,7 +157,7 @@ def _values_to_redact(submission: Mapping[str, Json], run_arguments: Sequence[st
 
 
 def _printed_forms_of_value(value: str) -> set[str]:
-    """Return the texts in which an exception can show a value. Only the first line of an exception is quoted."""
+    """Return the texts in which an exception can show a value. A message quotes only some of its lines."""
     lines = [line.strip() for line in value.splitlines() if len(line.strip()) >= MIN_REDACTED_LENGTH]
     return {value, repr(value)[1:-1], json.dumps(value)[1:-1], *lines} - {""}
 

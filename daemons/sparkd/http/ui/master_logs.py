@@ -71,7 +71,7 @@ class MasterLogs:
         settings, wanted = self._daemon.settings, log_relay.Range(name.stream, offset, length)
         try:
             found, is_copy = await log_relay.read_from_worker_or_saved_log(
-                self._session, settings.web.tls, source, wanted, uploads_directory(settings)
+                self._session, settings, source, wanted, uploads_directory(settings)
             )
         except log_relay.Unavailable as error:
             status = HTTPStatus.BAD_GATEWAY if error.reason == "unreachable" else HTTPStatus.NOT_FOUND

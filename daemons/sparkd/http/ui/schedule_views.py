@@ -73,7 +73,7 @@ def matches_search_and_filters(cluster: Cluster, status: Status, wanted: str, fi
     queue = views.queue_name(cluster, driver) if driver else ""
     return (
         search.contains_all_words(filters.name, status.name)
-        and filters.user in ("", *users)
+        and (not filters.user or search.contains_name(filters.user, users))
         and filters.state in ("", *states)
         and filters.in_queue in ("", queue)
         and search.contains_all_words(wanted, "\n".join((status.name, *users, *states, queue)))

@@ -90,3 +90,15 @@ async def test_the_leader_fetches_files_but_does_not_proxy_them(site: Site) -> N
 async def test_the_health_report_has_the_workers_metrics(site: Site) -> None:
     reply = await site.leader.rest("/sparkd/v1/health", headers=basic("vera"))
     assert list(reply.json["workers"][WORKER.id]) == ["metrics"]
+
+
+async def test_the_leader_relays_logs(site: Site) -> None:
+    reply = await site.leader.rest(f"/sparkd/v1/logs/{site.driver_id}", headers=basic("vera"))
+    assert reply.json["total"] == 7
+    assert (await site.leader.web(f"/logs/raw?driverId={site.driver_id}", headers=basic("vera"))).body.endswith(b"private")
+
+
+async def test_the_error_for_a_stopped_worker_names_the_fix(site: Site) -> None:
+    await site.worker.running.close()
+    reply = await site.leader.rest(f"/sparkd/v1/logs/{site.driver_id}", headers=basic("vera"))
+    assert reply.json["message"].endswith("Check that the worker is running and reachable.")

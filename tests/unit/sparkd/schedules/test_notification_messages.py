@@ -107,6 +107,14 @@ def test_a_cause_hides_the_submissions_values(submission, cause, expected):
     assert notifications.redact_failure_cause(cause, submission) == expected
 
 
+def test_the_last_lines_are_quoted_only_after_a_traceback_and_without_a_part_of_a_secret():
+    submission = {"environment": {"DB": "q" * 20}}
+    lines = f"ValueError: 2 errors\n{'.' * 990}{'q' * 20}\n"
+    quoted = notifications.quote_lines_after_traceback(f'Traceback (most recent call last):\n  File "a.py"\n{lines}', submission, ())
+    assert notifications.redact_failure_cause(quoted, submission).endswith(f"ValueError: 2 errors\n{'.' * 990}(redacted)")
+    assert notifications.quote_lines_after_traceback(lines, submission, ()) == ""
+
+
 def test_stderr_is_quoted_only_if_the_runs_variables_are_known():
     driver = Driver("driver-1", 1, DriverDescription("command"), 5000, DriverState.FAILED)
     assert notifications.may_quote_stderr(replace(NIGHTLY, deployed_ms=4000), driver)
