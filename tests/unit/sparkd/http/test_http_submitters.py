@@ -174,7 +174,7 @@ TABLE: dict[str, dict[str, int]] = {
     "web GET /schedule/": {"/schedule/?name=alice-nightly": 404},
     **{
         f"web POST /schedule/{{name}}/{action}": {f"/schedule/alice-nightly/{action} for=2027-01-01&request_id=1": 404}
-        for action in ("run", "pause", "resume")
+        for action in ("run", "pause", "resume", "cancel", "dismiss")
     },
     "web POST /app/kill": {"/app/kill id={app}&terminate=true": 409},
     "web POST /app/kill/": {"/app/kill/ id={app}&terminate=true": 409},
@@ -243,7 +243,7 @@ TABLE: dict[str, dict[str, int]] = {
     **{f"rest {method} /sparkd/v1/schedules/{{name}}": {"/sparkd/v1/schedules/alice-nightly": 404} for method in ("GET", "DELETE")},
     **{
         f"rest POST /sparkd/v1/schedules/{{name}}/{action}": {f"/sparkd/v1/schedules/alice-nightly/{action}": 404}
-        for action in ("pause", "resume", "runs", "cancel")
+        for action in ("pause", "resume", "runs", "cancel", "dismiss", "test-notification")
     },
     "rest POST /sparkd/v1/revocations": {"/sparkd/v1/revocations": 403},
     "rest GET /sparkd/v1/revocations": {"/sparkd/v1/revocations": 403},
