@@ -187,7 +187,11 @@ def describe_dismissal(row: Row) -> list[str]:
     """Return the failures that remain after `sparkd schedule dismiss`."""
     if not row["failures"]:
         return [f"The schedule {row['name']} has no failures that need attention now."]
-    return ["These failures still need attention:", *_format_schedule_notes(row)]
+    lines = ["These failures still need attention:"]
+    for run in row["failures"]:
+        start = f"{run['first_missed_time']} to " if run["first_missed_time"] else ""
+        lines.append(f"  {start}{run['scheduled_time']} {run['state']}")
+    return lines
 
 
 def describe_test_notification(row: Row) -> list[str]:

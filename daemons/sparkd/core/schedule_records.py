@@ -122,7 +122,7 @@ class Schedule:
     moved_cursor_s: the cursor that a later time of day has set, which is in the future although the clocks are right.
     results: the history, which has the details of the recent runs. ledger: the outcome of each time, least recently changed first.
     forgotten_s: the newest failure that was dropped before its repair.
-    backfills: the queued runs, oldest request first. requests: the ids of the newest requests, each with a hash of its options.
+    backfills: the queued runs, oldest request first. requests: the id, a hash of the options and the `removed_runs` of the newest requests.
     removed_runs: the number of queued runs that were ever cancelled or skipped.
     notify: the name of the URL that receives failed and missed runs. outbox: the results that this URL has not received yet.
     unlisted_failures: the number of such results that the outbox has dropped.
@@ -153,7 +153,7 @@ class Schedule:
     writes: WriteHistory = WriteHistory()
     ledger: tuple[Span, ...] = ()
     moved_cursor_s: int | None = None
-    requests: tuple[tuple[str, str], ...] = ()
+    requests: tuple[tuple[str, str, int], ...] = ()
     removed_runs: int | None = None
     unlisted_failures: int | None = None
 

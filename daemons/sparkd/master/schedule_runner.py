@@ -271,6 +271,8 @@ class Schedules:
         context = self._build_schedule_context()
         previous = self._schedule_with_latest_run_states(requested.name, context) if requested.name in context.cluster.schedules else None
         schedule = rules.build_deployed_schedule(previous, replace(requested, submission=job), context)
+        if schedule.cursor_s == schedule.moved_cursor_s and schedule.cursor_s > context.now_s + rules.MAX_CURSOR_LEAD_S:
+            self._require_ledger_support("that today's date has been handled before its new time")
         if dry_run:
             result = self._build_schedule_status(schedule, context)
         else:
@@ -278,7 +280,7 @@ class Schedules:
             counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.upload_sizes_by_hash}
             self.file_copies = replace(self.file_copies, counts=counts)
             result = await self._commit_schedule_change(schedule, context)
-        return status.build_change_result(previous, schedule, result, context, f"{secrets_warning} {job_warning}")
+        return status.build_change_result(previous, schedule, result, f"{secrets_warning} {job_warning}")
 
     def _strip_submission_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
         """Return a schedule's submission without the secrets that the workers supply, and a warning or ""."""
@@ -317,7 +319,7 @@ class Schedules:
         )
         if blocker := rules.find_schedule_blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} cannot be resumed, because {blocker.reason}; {blocker.fix}.")
-        return status.build_change_result(previous, schedule, await self._commit_schedule_change(schedule, context), context)
+        return status.build_change_result(previous, schedule, await self._commit_schedule_change(schedule, context))
 
     async def delete(self, name: str) -> None:
         """Delete a schedule. An active run continues."""

@@ -58,7 +58,7 @@ class Accepted:
 
     id, scheduled_time, count: the request's first driver, which is "" while that run is queued, its first time, and its number of runs.
     times: all selected times, including those that another request has queued. is_repeated: an earlier request had the same id.
-    removed_runs: see Schedule.
+    removed_runs: Schedule.removed_runs when the leader first accepted the request.
     """
 
     id: str
@@ -74,6 +74,7 @@ class Accepted:
 def select_run_times(schedule: Schedule, request: Request, now_s: int) -> list[int]:
     """Return the scheduled times that a request selects, in order. Raises ScheduleError."""
     expression, zone = schedule.cron, schedule.time_zone
+    now_s = _last_past_second(schedule, now_s)
     try:
         if request.failed:
             return _collect_times_within_limit(_iterate_failed_times(schedule, request.time))
@@ -84,6 +85,11 @@ def select_run_times(schedule: Schedule, request: Request, now_s: int) -> list[i
         return [cron.latest_due_occurrence_s(expression, zone, now_s - cron.HORIZON_S, now_s) or now_s]
     except cron.CronError as error:
         raise ScheduleError(400, f"{error}.") from None
+
+
+def _last_past_second(schedule: Schedule, now_s: int) -> int:
+    """Return the end of the past. After a move to a later time of day, today's occurrence is past before its new time."""
+    return max(now_s, schedule.moved_cursor_s or 0)
 
 
 def _select_times_in_range(schedule: Schedule, text: str, now_s: int) -> list[int]:
@@ -123,11 +129,21 @@ def remove_pending_times(schedule: Schedule, request: Request, times: list[int],
     pending: set[int] = set()
     for backfill in schedule.backfills:
         if request.failed or backfill.arguments == request.arguments:
+            _reject_if_queued_run_may_be_skipped(schedule, request, times, backfill)
             pending.update(backfill.times_s)
     for result in schedule.results:
         if not result.state and (request.failed or _is_equal_manual_run(schedule, result, request, job, context)):
             pending.add(result.scheduled_s)
     return [unix_s for unix_s in times if unix_s not in pending]
+
+
+def _reject_if_queued_run_may_be_skipped(schedule: Schedule, request: Request, times: list[int], backfill: Backfill) -> None:
+    """Raise ScheduleError if --repeat-writes would have no effect, because a run without that option is queued for the same time."""
+    shared = sorted(set(times) & set(backfill.times_s))
+    if shared and request.repeats_writes and not backfill.repeats_writes:
+        command = f"sparkd schedule cancel {schedule.name} --request {backfill.id}"
+        message = f"A run without --repeat-writes is already queued for {written_dates.format_times(schedule, shared)}."
+        raise ScheduleError(409, f"{message} Wait for that run, or cancel its request with `{command}`.")
 
 
 def _is_equal_manual_run(schedule: Schedule, active: Result, request: Request, job: DriverDescription, context: Context) -> bool:
@@ -174,8 +190,8 @@ def describe_selection_warnings(schedule: Schedule, request: Request, times: lis
     pending = sorted(set(times) - set(new_times))
     if pending:
         dates = written_dates.format_times(schedule, pending)
-        warnings.append(f"No further run was queued for {dates}, because such a run is already queued or active.")
-    if new_times and new_times[-1] > now_s and not request.failed:
+        warnings.append(f"The request omits the times that already have a queued or active run: {dates}.")
+    if new_times and new_times[-1] > _last_past_second(schedule, now_s) and not request.failed:
         warnings.append(
             "The scheduled time is in the future. If this run begins an unrepeatable write, the occurrence of that time does not start."
         )
@@ -189,16 +205,25 @@ def describe_selection_warnings(schedule: Schedule, request: Request, times: lis
 
 def is_repeated_request(schedule: Schedule, request: Request, context: Context) -> bool:
     """Return whether an earlier request had the same id. Raises ScheduleError if that request had other options."""
-    options_hash = dict(schedule.requests).get(request.id)
-    if options_hash not in (None, request.options_hash):
-        message = "An earlier request with this --request-id had other times or arguments, so no run was queued. Use a new request id."
-        raise ScheduleError(409, message)
-    return options_hash is not None or count_runs_of_request(schedule, request.id, context) > 0
+    for request_id, options_hash, _ in schedule.requests:
+        if request_id == request.id and options_hash != request.options_hash:
+            raise _reused_request_id_error("had other times or arguments")
+        if request_id == request.id:
+            return True
+    driver = context.cluster.find_driver(rules.manual_run_driver_id(schedule, request.id, 0, context))
+    if driver is not None and driver.submitted_ms < 1000 * schedule.first_deployment_s:
+        raise _reused_request_id_error("belonged to a deleted schedule with this name")
+    return count_runs_of_request(schedule, request.id, context) > 0
+
+
+def _reused_request_id_error(difference: str) -> ScheduleError:
+    return ScheduleError(409, f"An earlier request with this --request-id {difference}, so no run was queued. Use a new request id.")
 
 
 def record_request(schedule: Schedule, request: Request) -> Schedule:
     """Return a schedule that recognizes a repetition of a request, even if that request has queued no run."""
-    return replace(schedule, requests=(*schedule.requests, (request.id, request.options_hash))[-MAX_REQUESTS:])
+    entry = (request.id, request.options_hash, schedule.removed_runs or 0)
+    return replace(schedule, requests=(*schedule.requests, entry)[-MAX_REQUESTS:])
 
 
 def withdraw_request(schedule: Schedule, request: Request) -> Schedule:
@@ -266,7 +291,7 @@ def build_response(schedule: Schedule, request: Request, times: list[int], conte
         request=request.id,
         count=count_runs_of_request(schedule, request.id, context),
         times=tuple(cron.format_time(schedule.time_zone, unix_s) for unix_s in times),
-        removed_runs=schedule.removed_runs or 0,
+        removed_runs=next((removed_runs for request_id, _, removed_runs in schedule.requests if request_id == request.id), 0),
     )
 
 

@@ -102,6 +102,7 @@ def prune_results(schedule: Schedule) -> Schedule:
     past = sorted((result for result in results if result.scheduled_s <= schedule.cursor_s), key=lambda result: result.scheduled_s)
     by_priority = [
         *(result for result in results if not result.state),
+        *[result for result in results if result.driver_id and not result.manual][-1:],
         *_select_written_future_results(schedule),
         *past[-RECENT_RESULTS:],  # A backfill must not displace the recent nights.
         *results[-LAST_STARTED_RESULTS:],

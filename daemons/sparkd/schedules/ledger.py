@@ -46,8 +46,31 @@ def select_failures(schedule: Schedule) -> list[Span]:
 
 def find_state(schedule: Schedule, unix_s: int) -> str:
     """Return the outcome of a time, or "" if the ledger has none."""
+    states = [span.state for span in _select_spans_of_date(schedule, unix_s)]
+    failures = [state for state in states if state in FAILURES]
+    return next(iter(failures or states), "")
+
+
+def has_had_no_run(schedule: Schedule, unix_s: int) -> bool:
+    """Return whether the ledger proves that no run has started for a time's whole date."""
+    spans = _select_spans_of_date(schedule, unix_s)
+    if len(spans) != 1 or spans[0].state not in (MISSED, SKIPPED):
+        return False
+    time_of_day = cron.single_time_of_day(schedule.cron)
+    if time_of_day is None:
+        return True
+    # A span of an earlier expression with several times of day may cover only a part of its first and its last date.
     start_s, end_s = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
-    return next((span.state for span in schedule.ledger if span.first_s <= end_s and start_s <= span.last_s), "")
+    ends = [end for end in (spans[0].first_s, spans[0].last_s) if start_s <= end <= end_s]
+    with contextlib.suppress(cron.CronError):
+        return all(cron.to_nominal_time(schedule.cron, schedule.time_zone, end).time() == time_of_day for end in ends)
+    return False
+
+
+def _select_spans_of_date(schedule: Schedule, unix_s: int) -> list[Span]:
+    """Return the span of a time. A date has several spans only if an earlier expression had several times of day."""
+    start_s, end_s = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
+    return [span for span in schedule.ledger if span.first_s <= end_s and start_s <= span.last_s]
 
 
 def find_current_failure(schedule: Schedule, now_s: int) -> Span | None:

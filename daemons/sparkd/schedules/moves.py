@@ -1,4 +1,4 @@
-"""Moves a schedule to another time of day or time zone, so that each date still gets one run."""
+"""Gives a schedule another expression or time zone. With one time of day, each date still gets one run."""
 
 from __future__ import annotations
 
@@ -44,12 +44,36 @@ def move_by_date(schedule: Schedule, expression: str, zone: str, now_s: int) -> 
         forgotten_s=schedule.forgotten_s and convert(schedule.forgotten_s),
         writes=_convert_write_history(schedule.writes, convert),
         backfills=tuple(replace(backfill, times_s=tuple(map(convert, backfill.times_s))) for backfill in schedule.backfills),
-        ledger=(),
     )
-    for span in _list_spans_to_convert(schedule, expression):
+    has_same_days = cron.day_fields(schedule.cron) == cron.day_fields(expression)
+    return _rebuild_ledger(moved, list(schedule.ledger) if has_same_days else _split_failures(schedule), convert)
+
+
+def move_by_instant(schedule: Schedule, expression: str, zone: str, now_s: int) -> Schedule:
+    """Return a schedule with another expression and zone that continues from now. The past and queued runs keep their instants."""
+    cursor_s = now_s if schedule.cursor_s == schedule.moved_cursor_s else max(schedule.cursor_s, now_s)
+    moved = replace(schedule, cron=expression, time_zone=zone, cursor_s=cursor_s, moved_cursor_s=None)
+    if cron.single_time_of_day(expression) is not None:  # Recording the spans again would keep only one outcome of each date.
+        return moved
+    try:
+        return _rebuild_ledger(moved, _split_failures(schedule), lambda unix_s: unix_s)
+    except cron.CronError:  # The deployment replaces an expression that this leader cannot evaluate.
+        return moved
+
+
+def drops_date(schedule: Schedule, expression: str, zone: str, unix_s: int) -> bool:
+    """Return whether another expression has no occurrence on the date of a time."""
+    day = cron.occurrence_date(schedule.cron, schedule.time_zone, unix_s)
+    start_s, end_s = cron.parse_period(expression, zone, day.isoformat())
+    return cron.next_occurrence_s(expression, zone, start_s - 1) > end_s
+
+
+def _rebuild_ledger(schedule: Schedule, spans: list[Span], convert: Convert) -> Schedule:
+    schedule = replace(schedule, ledger=())
+    for span in spans:
         first_s, last_s = sorted((convert(span.first_s), convert(span.last_s)))
-        moved = ledger.record_span(moved, Span(first_s, last_s, span.state))
-    return moved
+        schedule = ledger.record_span(schedule, Span(first_s, last_s, span.state))
+    return schedule
 
 
 def _convert_cursor(schedule: Schedule, convert: Convert, now_s: int) -> int:
@@ -67,10 +91,8 @@ def _convert_cursor(schedule: Schedule, convert: Convert, now_s: int) -> int:
     return max(candidates)
 
 
-def _list_spans_to_convert(schedule: Schedule, expression: str) -> list[Span]:
-    """Return the ledger's spans. If the days change, list each time of a failure, because a span has the new days between its ends."""
-    if cron.day_fields(schedule.cron) == cron.day_fields(expression):
-        return list(schedule.ledger)
+def _split_failures(schedule: Schedule) -> list[Span]:
+    """Return the ledger with one span for each time of a failure, as far as they fit. A longer span would get the new occurrences."""
     spans = []
     free_spans = ledger.MAX_SPANS - len(schedule.ledger)
     for span in schedule.ledger:

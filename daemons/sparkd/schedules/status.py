@@ -185,16 +185,15 @@ def _select_current_failure(schedule: Schedule, failures: list[Result], context:
     return next(failure for failure in reversed(failures) if failure.scheduled_s <= span.last_s)
 
 
-def build_change_result(previous: Schedule | None, changed: Schedule, status: Status, context: Context, warning: str = "") -> Change:
+def build_change_result(previous: Schedule | None, changed: Schedule, status: Status, warning: str = "") -> Change:
     """Return the result of a deployment or a resumption. `status` describes the changed schedule."""
     if previous is None or previous.removed_owner:
         return Change(status, warning=warning.strip())
     if previous.backfills and not changed.backfills:
         next_time = cron.format_time(previous.time_zone, previous.backfills[0].times_s[0])
         warning = f"The queued runs from {next_time} on were cancelled, because they were queued before the block. {warning.strip()}"
-    was_inactive = previous.paused or rules.find_schedule_blocker(previous, context) is not None
-    has_new_times = (previous.cron, previous.time_zone) != (changed.cron, changed.time_zone)
-    omitted = _select_spans_since_last_run(changed) if status.state == "ACTIVE" and (was_inactive or has_new_times) else []
+    # The ranges do not depend on what this request has changed, because it may repeat a request whose response was lost.
+    omitted = _select_spans_since_last_run(changed) if status.state == "ACTIVE" else []
     times = (unix_s for span in omitted for unix_s in ledger.iterate_times(changed, span))
     count = len(list(islice(times, COUNTED_OCCURRENCES + 1)))
     return Change(

@@ -68,10 +68,10 @@ def select_written_results(schedule: Schedule) -> list[Result]:
 
 def assess_date(schedule: Schedule, unix_s: int) -> str:
     """Return whether the runs of a date have written, as a value of Result.wrote."""
-    results = _select_results_of_date(schedule, unix_s)
+    results = _select_runs_of_date(schedule, unix_s)
     if results:
         return _strongest(*(_assess_result(schedule, result) for result in results))
-    if ledger.find_state(schedule, unix_s) in (ledger.MISSED, ledger.SKIPPED):
+    if ledger.has_had_no_run(schedule, unix_s):
         return NO
     if _is_in_dropped_range(schedule, unix_s):
         return UNRECORDED
@@ -106,9 +106,9 @@ def _date_key(schedule: Schedule, unix_s: int) -> int:
     return first_s
 
 
-def _select_results_of_date(schedule: Schedule, unix_s: int) -> list[Result]:
+def _select_runs_of_date(schedule: Schedule, unix_s: int) -> list[Result]:
     start_s, end_s = cron.period_bounds_s(schedule.cron, schedule.time_zone, unix_s)
-    return [result for result in schedule.results if start_s <= result.scheduled_s and (result.first_s or result.scheduled_s) <= end_s]
+    return [result for result in schedule.results if result.driver_id and start_s <= result.scheduled_s <= end_s]
 
 
 def _is_in_dropped_range(schedule: Schedule, unix_s: int) -> bool:

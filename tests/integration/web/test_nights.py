@@ -145,7 +145,7 @@ def test_missed_nights_are_partly_repeated_cancelled_and_dismissed_on_a_phone(te
     assert [message["run"][field][:10] for field in ("first_missed_time", "scheduled_time")] == [team.date_of(1), team.date_of(5)]
 
     viewer, stranger = team.log_in(VIEWER), team.log_in(STRANGER)
-    expect(viewer.locator("#attention li")).to_contain_text("There is no successful run for 5 times.")
+    expect(viewer.locator("#attention li")).to_contain_text("without a successful run: 5.")
     for action, fields in (("dismiss", {"for": team.date_of(1)}), ("cancel", {"request": "any"})):
         assert [tab.evaluate(POST, [action, fields]) for tab in (viewer, stranger)] == [403, 404]
 
@@ -156,7 +156,7 @@ def test_missed_nights_are_partly_repeated_cancelled_and_dismissed_on_a_phone(te
     expect(viewer.get_by_role("table", name="Schedules")).to_contain_text("Backfill: 1 of 5 runs started")
     confirm(page, page.get_by_role("button", name="Cancel runs"))
     (team.directory / "slow").unlink()
-    expect(viewer.locator("#attention li")).to_contain_text("There is no successful run for 4 times.")
+    expect(viewer.locator("#attention li")).to_contain_text("without a successful run: 4.")
     expect(page.get_by_role("button", name="Dismiss")).to_have_count(1)
     assert page.evaluate("document.documentElement.scrollWidth") == 390
     confirm(page, page.get_by_role("button", name="Dismiss"))

@@ -102,7 +102,7 @@ def _build_schedule_item(cluster: Cluster, status: Status, causes: FailureCauses
         sentences.append("A repetition is queued or running.")
     schedule = cluster.schedules.get(status.name)  # The schedule may have been deleted since its status was built.
     if schedule and (len(status.failures) > 1 or run.first_missed_time):
-        sentences.append(f"There is no successful run for {schedule_views.describe_time_count(schedule, status.failures)}.")
+        sentences.append(f"Occurrences without a successful run: {schedule_views.describe_time_count(schedule, status.failures)}.")
     note = " ".join(filter(None, sentences))
     run_link = _driver_link(run.driver_id) if cluster.find_driver(run.driver_id) else ""
     cause = schedule_views.find_run_failure_cause(cluster, run, causes)

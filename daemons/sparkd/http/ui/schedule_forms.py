@@ -8,6 +8,7 @@ from urllib.parse import urlencode
 
 from aiohttp import web
 
+from ...core.ownership import may_read_work
 from ...errors import ScheduleError
 from ...schedules import backfills
 from ..interfaces import MasterInterface
@@ -61,6 +62,7 @@ class ScheduleForms:
             return ""
         if action == "resume":
             return (await self._actions.resume(request, rewind=False)).warning
+        self._actions.find_permitted_schedule(request, may_read_work)  # Another user gets the same response with or without fields.
         if action == "cancel":
             await self._actions.cancel_queued_runs(request, _require_field(form, "request"))
             return ""

@@ -48,13 +48,13 @@ def latest_run(status: Status) -> Run | None:
 
 
 def describe_time_count(schedule: Schedule, runs: Iterable[Run]) -> str:
-    """Return the number of times in some runs and ranges, such as "1 time" or "more than 100 times"."""
+    """Return the number of times in some runs and ranges, such as "1" or "more than 100"."""
     count = 0
     for run in runs:
         count += 1 if run.first_missed_time is None else _count_times_in_range(schedule, run.first_missed_time, run.scheduled_time)
         if count > COUNTED_TIMES:
-            return f"more than {COUNTED_TIMES} times"
-    return "1 time" if count == 1 else f"{count} times"
+            return f"more than {COUNTED_TIMES}"
+    return str(count)
 
 
 def _count_times_in_range(schedule: Schedule, first_time: str, last_time: str) -> int:

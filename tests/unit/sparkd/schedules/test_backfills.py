@@ -277,7 +277,7 @@ def test_a_request_omits_the_times_that_have_an_equal_queued_or_active_run(world
     world.at("01:00")
     assert world.sparkd("schedule", "run", "nightly", "--for", "2026-12-01..2026-12-04") == 0
     error = capsys.readouterr().err
-    assert "Queued 1 run" in error and "No further run was queued for 2026-12-01T02:00:00+00:00, 2026-12-02" in error
+    assert "Queued 1 run" in error and "queued or active run: 2026-12-01T02:00:00+00:00, 2026-12-02" in error
     assert queue(world, "2026-12-01..2026-12-02", arguments=["--other"])["count"] == 2
     drain(world)
     assert world.dates() == [*DECEMBER[:4], *DECEMBER[:2]]
@@ -314,6 +314,33 @@ def test_a_request_id_queues_its_runs_once_and_rejects_other_times(world, capsys
     assert "other times or arguments" in capsys.readouterr().err
     drain(world)
     assert world.dates() == DECEMBER
+
+
+def test_repeating_a_cancelled_request_does_not_report_the_earlier_successes(world, capsys):
+    world.deploy()
+    queue(world, TEN_DAYS)
+    drain(world)
+    command = ("schedule", "run", "nightly", "--for", TEN_DAYS, "--request-id", "correction")
+    assert world.sparkd(*command) == 0
+    world.client().cancel_schedule_runs("nightly")
+    assert world.sparkd(*command, "--wait") == 1
+    assert "no result for 10 runs" in capsys.readouterr().err
+
+
+def test_the_request_id_of_a_deleted_schedule_is_rejected(world):
+    world.deploy()
+    queue(world, DECEMBER[0], "id")
+    world.finish()
+    world.client().delete_schedule("nightly")
+    world.now_s = world.drivers()[0].submitted_ms / 1000 + 1
+    world.deploy()
+    assert "deleted schedule" in rejection(lambda: queue(world, DECEMBER[0], "id"), 409)
+
+
+def test_repeat_writes_is_not_dropped_for_a_queued_run_without_that_option(world):
+    world.deploy()
+    first = queue(world, TEN_DAYS)
+    assert f"--request {first['request']}" in rejection(lambda: queue(world, DECEMBER[1], repeat_writes=True), 409)
 
 
 def test_a_rejected_run_leaves_no_trace_of_its_request(stopped_world):

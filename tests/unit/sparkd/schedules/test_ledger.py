@@ -61,6 +61,7 @@ def test_a_resumption_prints_commands_for_all_skipped_occurrences_without_a_run(
     world.client().run_schedule("nightly", "id", "2027-01-04")
     world.run_until_idle("09:00", 7)
     assert world.ledger() == [(1, 1, "FINISHED"), (2, 3, "SKIPPED"), (4, 4, "FINISHED"), (5, 7, "SKIPPED")]
+    world.client().resume_schedule("nightly")  # The response is lost, and the client repeats its request.
     assert world.sparkd("schedule", "resume", "nightly") == 0
     _, summary, *commands = capsys.readouterr().out.splitlines()
     assert summary.startswith("5 occurrences have not started") and world.status()["failures"] == []
@@ -127,6 +128,8 @@ def test_a_standby_of_0_8_prevents_only_what_it_would_ignore(world, monkeypatch)
     features = tuple(feature for feature in MASTER_FEATURES if feature != LEDGERS)
     monkeypatch.setattr(world.leader._engine, "masters", lambda: (MasterAddress("old", 7077, features=features),))
     world.deploy(argv=["load", "{scheduled_date-1}"])
+    world.run_until_idle("02:00")
+    assert "today's date" in rejection(lambda: world.deploy("0 14 * * *"), 409)
     client = world.client()
     assert "the dismissal" in rejection(lambda: client.dismiss_schedule_failures("nightly"), 409)
     assert "in hours" in rejection(lambda: world.deploy(argv=["load", "{scheduled_time-1h}"]), 409)

@@ -69,6 +69,29 @@ def test_a_run_for_the_failed_date_repairs_it_after_a_move(world, time):
     assert world.dates() == THREE_DAYS[:1] * 2 and world.status()["failures"] == []
 
 
+def test_today_is_past_after_a_move_to_a_later_hour(world):
+    world.deploy()
+    world.run_until_idle("10:00")
+    world.deploy("0 14 * * *")
+    accepted = queue(world, "2026-12-31..2027-01-01")
+    assert (accepted["count"], accepted["warning"]) == (2, "")
+    assert world.client().run_schedule("nightly", "newest", queue=True)["times"] == [time_of("14:00")]
+
+
+def test_a_waiting_occurrence_is_missed_if_the_new_expression_lacks_its_date(world):
+    world.deploy()
+    world.set_clock("09:00")
+    world.deploy("0 2 * * MON")
+    assert world.ledger() == [(1, 1, "MISSED")]
+
+
+def test_missed_nights_stay_single_times_under_a_more_frequent_expression(world):
+    world.deploy()
+    world.run_until_idle("02:00", 4)
+    world.deploy("0 */6 * * *")
+    assert queue(world, failed=True)["times"] == [time_of("02:00", day) for day in (1, 2, 3)]
+
+
 def test_an_hourly_expression_continues_at_once_after_a_move_to_a_later_hour(world):
     world.deploy()
     world.run_until_idle("02:00")

@@ -102,7 +102,7 @@ def test_missed_nights_are_listed_as_a_range_and_counted(world):
     night(world, 6)
     markup = world.read_page("/")
     period = "2027-01-01 02:00 +00:00 to 2027-01-05 02:00 +00:00"
-    assert period in row(markup, "attention-schedule-nightly") and "5 times" in row(markup, "attention-schedule-nightly")
+    assert period in row(markup, "attention-schedule-nightly") and "run: 5." in row(markup, "attention-schedule-nightly")
     assert period in row(markup, "schedule-nightly")
     assert "Succeeded1 of 6" in text_of_page(world)
 

@@ -194,6 +194,20 @@ def test_each_time_of_an_hourly_schedule_is_separate(world):
     assert [needs_option(world, time) for time in ("2027-01-01T02:00", "2027-01-01T00:00")] == [True, False]
 
 
+@pytest.mark.parametrize("missed_hour", [2, 5])
+def test_a_missed_hour_does_not_clear_its_date_for_a_daily_expression(world, short_history, missed_hour):
+    world.deploy("0 * * * *")
+    world.set_clock("01:30")
+    for hour in range(2, 12):
+        if hour != missed_hour:
+            world.at(f"{hour:02}:00")
+            end(world, writes=APPEND)
+    for day in range(2, 6):
+        night(world, day, writes=APPEND)
+    world.deploy()
+    assert needs_option(world, "2027-01-01")
+
+
 # Dates without a result
 
 
