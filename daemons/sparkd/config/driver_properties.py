@@ -11,6 +11,8 @@ MASTER_SCHEME = "spark://"
 JAVA_OPTION_KEYS = ("spark.driver.defaultJavaOptions", "spark.driver.extraJavaOptions")
 #: These keys hold comma-separated paths and URLs.
 PATH_KEYS = ("spark.jars", "spark.files", "spark.archives", "spark.submit.pyFiles")
+#: Spark removes these characters from both ends of a value in a properties file, even if they are escaped (Utils.trimExceptCRLF).
+_TRIMMED = "".join(chr(code) for code in range(ord(" ") + 1) if chr(code) not in "\r\n")
 
 
 def split_command(text: str) -> list[str]:
@@ -26,6 +28,18 @@ def java_options(properties: Mapping[str, str]) -> tuple[str, ...]:
 def normalize_heap_size(text: str, memory_mb: int) -> str:
     """Return spark.driver.memory in a form that PySpark can pass to -Xmx, which accepts fewer units than Spark does."""
     return text if re.fullmatch(r"\d+[kmgt]", text, re.IGNORECASE) else f"{memory_mb}m"
+
+
+def describe_trimmed_variable(properties: Mapping[str, str]) -> str:
+    """Return an error if Spark would change the value of an executor's variable, or else "". The value may be secret, and is omitted."""
+    for key, value in properties.items():
+        name = key.removeprefix("spark.executorEnv.")
+        if name != key and value != value.strip(_TRIMMED):
+            return (
+                f"the value of the variable {name} starts or ends with whitespace, which Spark would remove for the executors; "
+                f"remove or encode the whitespace, or if only the driver needs the value, pass --conf {key}= to sparkd submit"
+            )
+    return ""
 
 
 def class_path(properties: Mapping[str, str]) -> tuple[str, ...]:

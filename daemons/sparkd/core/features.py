@@ -80,9 +80,12 @@ def _uses_native_engine(description: DriverDescription) -> bool:
 
 
 def configures_spark_commands(description: DriverDescription) -> bool:
-    """Return whether a job has properties that are meant only for Spark's commands, which a worker of 0.8.0 would ignore."""
+    """Return whether a job needs Spark's commands on its PATH, or has properties for them. A worker of 0.8.0 provides neither."""
     if description.kind != "command":
         return description.kind == "python" and any(word in SPARK_COMMAND_NAMES for word in description.arguments[:1])
+    program = next(iter((*description.argv, *description.arguments)), "")
+    if program in SPARK_COMMAND_NAMES and "PATH" not in description.environment:
+        return True
     # These properties come with the leader's settings, or with options that also apply to a command without Spark.
     implied = {"spark.app.name", QUEUE_PROPERTY, REPEAT_WRITES_PROPERTY, REDACTION_KEY}
     implied.update(f"spark.executorEnv.{name}" for name in description.environment)

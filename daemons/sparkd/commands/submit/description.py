@@ -8,6 +8,8 @@ from pathlib import Path
 from ...client import submit_defaults
 from ...client.job_versions import JobVersions
 from ...client.submit_defaults import Properties
+from ...config.driver_properties import describe_trimmed_variable, normalize_heap_size
+from ...config.precedence import DEFAULT_MEMORY_MB, DRIVER_CORES, DRIVER_MEMORY
 from ...config.values import parse_memory_mb
 from ...core import features
 from ...core.scheduling.queues import QUEUE_PROPERTY
@@ -44,14 +46,11 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
         "name": _choose_job_name(options, resource),
         "environment": environment,
         "properties": properties.values,
-        "cores": options.cores or 1,
-        "memory_mb": 1024 if options.memory is None else parse_memory_mb(options.memory),
         "supervise": options.supervise,
         **options.job_fields,
     }
     if options.driver_kind == "command":
-        _reject_native_property(properties)
-        description["argv"] = options.driver_arguments
+        description |= _build_command_fields(options, properties)
     else:
         description |= _build_spark_program_fields(options, properties, files, resource)
         _warn_about_scala_mismatch(options, properties, versions)
@@ -64,8 +63,28 @@ def build_driver_description(options: SubmitOptions, properties: Properties, fil
     return versions.add_versions_to_description(description)
 
 
+def _build_command_fields(options: SubmitOptions, properties: Properties) -> dict[str, object]:
+    """Return the fields of a plain command, which reserves at least the size that its properties give to Spark's driver."""
+    _reject_native_property(properties)
+    spark_cores = properties.driver_cores()
+    heap_mb = properties.driver_memory_mb()
+    cores = options.cores or spark_cores
+    memory_mb = max(heap_mb, DEFAULT_MEMORY_MB) if options.memory is None else parse_memory_mb(options.memory)
+    for key, flag, exceeds in ((DRIVER_CORES, "--cores", spark_cores > cores), (DRIVER_MEMORY, "--memory", heap_mb > memory_mb)):
+        if exceeds and key in properties.values:
+            raise UsageError(
+                f"{key}={properties.values[key]} (from {properties.sources[key]}) exceeds {flag}, which the cluster reserves for the "
+                f"command; raise {flag}, or remove the property"
+            )
+    if DRIVER_MEMORY in properties.values:
+        properties.values[DRIVER_MEMORY] = normalize_heap_size(properties.values[DRIVER_MEMORY], heap_mb)
+    return {"argv": options.driver_arguments, "cores": cores, "memory_mb": memory_mb}
+
+
 def _build_spark_program_fields(options: SubmitOptions, properties: Properties, files: JobFiles, resource: str) -> dict[str, object]:
     """Return the fields of a jar or a Python program, whose name and size can also come from Spark properties."""
+    if error := describe_trimmed_variable(properties.values):  # A plain command gets this error only when it starts Spark.
+        raise UsageError(error)
     _set_driver_name_and_size(options, properties)
     file_lists = {}
     for option, value in options.property_options.items():

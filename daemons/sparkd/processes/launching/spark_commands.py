@@ -38,10 +38,16 @@ _MIXING_CLASSES = (
 )
 
 
-def build_bash_env_script(properties_file: str, tmp_dir: str) -> str:
-    """Return the end of the script for BASH_ENV. spark-env.sh runs before `main`, because it can select another spark-defaults.conf."""
+def build_bash_env_script(properties_file: str, tmp_dir: str, error: str = "") -> str:
+    """Return the end of the script for BASH_ENV. With an `error`, Spark's commands print that text and fail.
+
+    spark-env.sh runs before `main`, because it can select another spark-defaults.conf.
+    """
+    starts_spark = f"[[ ${{0##*/}} == spark-class && (${{1:-}} == {SUBMIT_CLASS} || ${{1:-}} == {PIPELINES_CLASS}) ]]"
+    if error:
+        return f"if {starts_spark}; then\n  echo sparkd: {shlex.quote(error)} >&2\n  exit 1\nfi\n"
     return f"""\
-if [[ ${{0##*/}} == spark-class && (${{1:-}} == {SUBMIT_CLASS} || ${{1:-}} == {PIPELINES_CLASS}) ]]; then
+if {starts_spark}; then
   . "$(dirname "$0")/load-spark-env.sh"
   _sparkd_script=$({submit_args.format_main_command(__name__, properties_file, tmp_dir)} "$@") || exit
   eval "$_sparkd_script"

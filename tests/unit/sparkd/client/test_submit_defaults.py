@@ -184,10 +184,46 @@ def test_a_command_gets_the_properties_of_its_options(conf: Path, submit: Submit
     ("options", "is_rejected"),
     [("--conf spark.x=1", True), ("--executor-cores 2", True), ("--env A=1 --queue default --memory 2g --repeat-writes", False)],
 )
-def test_an_older_leader_rejects_the_properties_of_a_command(options: str, is_rejected: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_older_leader_rejects_the_properties_of_a_command(
+    options: str, is_rejected: bool, monkeypatch: pytest.MonkeyPatch, capsys: Captured
+) -> None:
     monkeypatch.setattr(descriptions, "_KNOWN", descriptions._KNOWN - {"spark_commands"})
     with Masters(1) as masters:
         assert cli.run(["submit", "--masters", masters.text, *options.split(), "--", "true"]) == (1 if is_rejected else 0)
+    assert ("Spark properties for a command" in capsys.readouterr().err) is is_rejected
+
+
+@pytest.mark.parametrize(
+    ("options", "size"),
+    [
+        ("--conf spark.driver.memory=4g --conf spark.driver.cores=3", (4096, 3)),
+        ("--conf spark.driver.memory=600m", (1024, 1)),
+        ("--conf spark.driver.memory=2g --memory 3g --conf spark.driver.cores=1 --cores 2", (3072, 2)),
+    ],
+)
+def test_a_command_reserves_the_size_of_its_spark_driver(options: str, size: tuple[int, int], submit: Submit) -> None:
+    driver = submit(*options.split(), "--", "spark-sql")
+    assert (driver.memory_mb, driver.cores) == size
+
+
+@pytest.mark.parametrize(("setting", "option"), [("spark.driver.memory=4g", "--memory=2g"), ("spark.driver.cores=3", "--cores=2")])
+def test_a_spark_driver_that_exceeds_its_command_is_rejected(setting: str, option: str, capsys: Captured) -> None:
+    assert cli.run(["submit", "--masters", "127.0.0.1:1", "--patience=0", "--conf", setting, option, "--", "spark-sql"]) == 2
+    assert f"{setting} (from --conf) exceeds {option.partition('=')[0]}" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("value", ["\t", " hush", "hush "])
+def test_a_variable_that_spark_would_trim_is_rejected(value: str, submit: Submit, capsys: Captured) -> None:
+    variable = ("--env", f"SEP={value}")
+    assert cli.run(["submit", "--masters", "127.0.0.1:1", "--patience=0", *variable, *PYTHON]) == 2
+    error = capsys.readouterr().err
+    assert "--conf spark.executorEnv.SEP=" in error and "hush" not in error
+    assert submit(*variable, "--conf", "spark.executorEnv.SEP=", *PYTHON).environment["SEP"] == value
+    assert submit(*variable, "--", "true").environment["SEP"] == value
+
+
+def test_a_variable_can_end_with_a_line_break(submit: Submit) -> None:
+    assert submit("--env", "KEY=a b\n", *PYTHON).properties["spark.executorEnv.KEY"] == "a b\n"
 
 
 def test_broken_spark_env_is_a_warning(conf: Path, submit: Submit, capsys: Captured) -> None:

@@ -14,7 +14,9 @@ PROJECT = a_driver(kind="python", arguments=("spark-sql", "-f", "daily.sql"))
 WITH_VARIABLE = a_driver(environment={"A": "1"}, properties={"spark.executorEnv.A": "1"})
 
 
-@pytest.mark.parametrize("job", [CONFIGURED, PROJECT, replace(WITH_VARIABLE, environment={})])
+@pytest.mark.parametrize(
+    "job", [CONFIGURED, PROJECT, replace(a_driver(), argv=("spark-sql", "--version")), replace(WITH_VARIABLE, environment={})]
+)
 def test_the_job_waits_for_an_upgraded_worker(job):
     made = CoreHarness()
     made.add_worker("old", features=features.announced_worker_features(without=features.SPARK_COMMANDS))
@@ -31,3 +33,10 @@ async def test_an_older_standby_blocks_the_job(monkeypatch):
         monkeypatch.setattr(engine_of(master), "masters", lambda: (MasterAddress("old", 7077, features=older),))
         assert "would ignore Spark properties for a command" in (await master.submit(CONFIGURED)).message
         assert (await master.submit(WITH_VARIABLE)).ok
+
+
+@pytest.mark.parametrize(
+    "job", [replace(a_driver(), argv=("/opt/spark/bin/spark-sql",)), replace(a_driver(), argv=("spark-sql",), environment={"PATH": "/a"})]
+)
+def test_a_command_that_finds_spark_itself_runs_on_an_older_worker(job):
+    assert not features.configures_spark_commands(job)

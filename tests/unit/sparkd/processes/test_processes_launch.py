@@ -49,6 +49,7 @@ def test_environment_includes_submission_and_spark_variables_but_not_daemon_vari
     description = DriverDescription("command", argv=("x",), environment={"MINE": "1", "SPARK_HOME": "/wrong", "SPARK_DRIVER_ID": "wrong"})
     environment = launch.build_driver_launch(REF, description, PLACE, "").environment
     assert environment == {
+        "BASH_ENV": "/work/.sparkd/run/d/d2/submit-args.sh",
         "PATH": "/bin:/opt/spark/bin",
         "LC_ALL": "C",
         "MINE": "1",

@@ -123,8 +123,28 @@ def test_a_job_in_cluster_mode_and_other_classes_get_no_properties(start):
     assert start("-u", "url", main_class="org.apache.hive.beeline.BeeLine").arguments == ["-u", "url"]
 
 
-def test_a_command_without_properties_is_unchanged(start):
-    assert start("job.py", job=replace(JOB, properties={})).arguments == ["job.py"]
+@pytest.mark.parametrize("kind", ["command", "python"])
+def test_the_jobs_own_deploy_mode_does_not_drop_its_properties(start, kind):
+    job = replace(JOB, kind=kind, properties={**JOB.properties, "spark.submit.deployMode": "cluster"})
+    started = start("job.py", job=job)
+    assert (started.properties["spark.cores.max"], started.stderr) == ("1", "")
+    assert started.properties.get("spark.submit.deployMode") != "cluster"
+
+
+@pytest.mark.parametrize(
+    ("changes", "host"),
+    [({"properties": {}}, "h"), ({"properties": {"spark.driver.host": "own"}}, "own"), ({"environment": {"SPARK_LOCAL_IP": "::1"}}, None)],
+)
+def test_a_command_gets_the_workers_address(start, changes, host):
+    assert start("job.py", job=replace(JOB, **changes)).properties.get("spark.driver.host") == host
+
+
+def test_a_variable_that_spark_would_trim_stops_only_sparks_command(start):
+    job = replace(JOB, properties={"spark.executorEnv.PAD": " hush "})
+    with pytest.raises(subprocess.CalledProcessError) as failure:
+        start("job.py", job=job)
+    assert b"--conf spark.executorEnv.PAD=" in failure.value.stderr and b"hush" not in failure.value.stderr
+    assert start("-u", "url", job=job, main_class="org.apache.hive.beeline.BeeLine").arguments == ["-u", "url"]
 
 
 def test_a_missing_file_stops_the_command(start):
