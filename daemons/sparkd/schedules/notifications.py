@@ -25,7 +25,7 @@ from ..shared.secret_keys import (
     redact_arguments,
     truncate_arguments,
 )
-from ..util.stderr_excerpt import describe_last_lines
+from ..util.stderr_excerpt import describe_possible_causes, last_exception
 from . import cron
 from .ledger import MISSED
 
@@ -123,14 +123,17 @@ def redact_failure_cause(cause: str, submission: Mapping[str, Json], run_argumen
     return redact(cause.replace(_HIDDEN, REDACTED))[: MAX_CAUSE + 1]
 
 
-def quote_lines_after_traceback(stderr_tail: str, submission: Mapping[str, Json], run_arguments: Sequence[str]) -> str:
-    """Return the last lines of stderr if a traceback precedes them. They may be the rest of that exception's message.
+def quote_lines_after_traceback(stderr_tail: str, submission: Mapping[str, Json], run_arguments: Sequence[str], exception: str = "") -> str:
+    """Return the last exception and the last lines of stderr, or "" if there is no exception. `exception` may precede the tail.
 
     Other output stays out of a chat channel, because a shell's trace can have secrets that the leader does not know.
     """
-    if "Traceback (most recent call last):" not in stderr_tail:
+    exception = exception or last_exception(stderr_tail.encode(errors="replace"))
+    if not exception:
         return ""
-    return describe_last_lines(_replace_values(stderr_tail, submission, run_arguments))
+    return describe_possible_causes(
+        _replace_values(stderr_tail, submission, run_arguments), _replace_values(exception, submission, run_arguments)
+    )
 
 
 def _replace_values(text: str, submission: Mapping[str, Json], run_arguments: Sequence[str]) -> str:

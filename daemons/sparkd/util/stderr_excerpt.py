@@ -17,6 +17,7 @@ LINE_LENGTH = 1000
 SUMMARY_FRAMES = 6
 #: Maximum number of lines that are quoted of a log's end, of a message that starts with a line break, and of an exception group's members.
 QUOTED_LINES = 3
+EXCEPTION_LABEL = "Last exception in stderr:"
 LAST_LINES_LABEL = "Last lines of stderr:"
 
 #: The packages of the JVM, Spark and their usual libraries. All other classes count as the program's own.
@@ -102,20 +103,38 @@ def _truncate_and_join_lines(lines: list[bytes]) -> str:
 
 
 def last_exception(log: bytes) -> str:
-    """Return the first line of the exception that ended the program and of its root cause, or "". The lines are not shortened.
-
-    Python prints a handled exception like an uncaught exception, so the result is "" if other output of the program follows it.
-    """
+    """Return the first line of the last exception and of its root cause, or "". The lines are not shortened."""
     last, trace = _find_exception(_IGNORED_EXCEPTION.sub(b"", log))
-    if last is None or _is_followed_by_program_output(last, trace):
+    if last is None:
         return ""
     return "\n".join(line.decode(errors="replace").rstrip() for line in _describe_exception(last, trace))
 
 
-def describe_last_lines(tail: str) -> str:
-    """Return a label and the last lines of a log before Spark's shutdown records, or "" if there are no such lines."""
+def uncaught_exception(log: bytes) -> str:
+    """Return the result of `last_exception` if that exception has ended the program, or else "".
+
+    Python prints a handled exception like an uncaught exception, so the result is "" if other output of the program follows it.
+    """
+    last, trace = _find_exception(_IGNORED_EXCEPTION.sub(b"", log))
+    return "" if last is None or _is_followed_by_program_output(last, trace) else last_exception(log)
+
+
+def describe_last_lines(tail: str, exception: str = "") -> str:
+    """Return a label and the last lines of a log that follow `exception` and precede Spark's shutdown records, or "" if there are none."""
     lines = _select_last_program_output(tail)[-QUOTED_LINES:]
-    return "\n".join([LAST_LINES_LABEL, *(line[:LINE_LENGTH] for line in lines)]) if lines else ""
+    exception_line = exception.partition("\n")[0]
+    if exception_line in lines:
+        del lines[: lines.index(exception_line) + 1]
+    return _label_lines(LAST_LINES_LABEL, lines)
+
+
+def describe_possible_causes(tail: str, exception: str) -> str:
+    """Return the last exception and the later output with their labels. Either can be the cause of a failure, and either can be missing."""
+    return "\n".join(filter(None, (_label_lines(EXCEPTION_LABEL, exception.splitlines()), describe_last_lines(tail, exception))))
+
+
+def _label_lines(label: str, lines: list[str]) -> str:
+    return "\n".join([label, *(line[:LINE_LENGTH] for line in lines)]) if lines else ""
 
 
 def _select_last_program_output(text: str) -> list[str]:

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from ...core import executor_failures
 from ...core.entities import Application, Driver
 from ...core.states import DriverState
-from ...util.stderr_excerpt import describe_last_lines
+from ...util.stderr_excerpt import describe_possible_causes
 from ...util.tasks import Tasks
 from ..interfaces import MasterInterface
 from ..log_relay import fetch_stderr_tail
@@ -31,7 +31,7 @@ CAUSE_LENGTH = 300
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """Why something needs attention. `exception` is stderr's uncaught exception or its last lines. `pending`: stderr is still awaited."""
+    """Why something needs attention. `exception` has stderr's last exception and later lines. `pending`: stderr is still awaited."""
 
     text: str
     exception: str = ""
@@ -79,7 +79,7 @@ class FailureCauses:
         try:
             tail = await fetch_stderr_tail(self._daemon, driver)
             if not tail.problem:
-                quoted = tail.error or describe_last_lines(tail.text)
+                quoted = tail.error or describe_possible_causes(tail.text, tail.last_exception)
                 lines = (ui_format.truncate_with_ellipsis(line, CAUSE_LENGTH) for line in quoted.splitlines())
                 fetched = _Fetched(ui_format.decode_log_for_display("\n".join(lines).encode("utf-8", "replace")), math.inf)
         finally:

@@ -37,7 +37,7 @@ class StderrView:
     exception: str = ""
     cause: str = ""
     is_copy: bool = False
-    last_lines: str = ""  # Set if no exception has ended the program. `exception` may then have been handled.
+    last_lines: str = ""  # Set unless stderr ends with `exception`, which may then have been handled.
 
 
 @dataclass(slots=True)
@@ -88,7 +88,7 @@ class StderrCache:
         text, exception = (ui_format.decode_log_for_display(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
         # The frames name the job's own files by their long paths on the worker.
         exception = re.sub(rf'(?m)^(  File ")[^"\n]*/{re.escape(driver.id)}/\d+/', r"\1", exception)
-        last_lines = "" if tail.error else describe_last_lines(text)
+        last_lines = "" if tail.error else describe_last_lines(text, tail.last_exception)
         entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause, is_copy=tail.is_copy, last_lines=last_lines)
 
     async def close(self) -> None:

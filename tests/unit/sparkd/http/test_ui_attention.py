@@ -184,12 +184,25 @@ async def test_each_exception_is_fetched_once(harness: UiHarness, fake_stderr: F
     assert "KeyError: '<b>id</b>' Exited with code 3." in row(markup, f"attention-job-{failed[0]}")
 
 
-async def test_a_failure_without_an_exception_shows_its_last_lines(harness: UiHarness, fake_stderr: FakeStderr) -> None:
+TRACEBACK = 'Traceback (most recent call last):\n  File "a.py", line 1\nDbError: no table\n'
+
+
+@pytest.mark.parametrize(
+    ("log", "expected"),
+    [
+        ("psql: no such table\n", "Last lines of stderr:\npsql: no such table"),
+        (TRACEBACK, "DbError: no table"),
+        (TRACEBACK + "[SQL: a]\n", "Last exception in stderr:\nDbError: no table\nLast lines of stderr:\n[SQL: a]"),
+        (TRACEBACK + "sync\n" * 60, "Last exception in stderr:\nDbError: no table\nLast lines of stderr:\nsync\nsync\nsync"),
+    ],
+    ids=["no exception", "exception", "long message", "later output"],
+)
+async def test_a_failure_shows_its_exception_and_later_lines(harness: UiHarness, fake_stderr: FakeStderr, log: str, expected: str) -> None:
     driver = harness.cluster.find_driver(fail(harness, "load"))
-    fake_stderr.tails = {driver.id: Tail("psql: no such table\n")}
+    fake_stderr.tails = {driver.id: Tail.from_stderr(log.encode())}
     causes = failure_causes.FailureCauses(FakeMaster(harness))
     await until(lambda: not causes.get_cause_and_prefetch_exception(driver).pending)
-    assert causes.get_cause_and_prefetch_exception(driver).exception == "Last lines of stderr:\npsql: no such table"
+    assert causes.get_cause_and_prefetch_exception(driver).exception == expected
 
 
 @pytest.mark.parametrize("prefix", [81, 150, 900])

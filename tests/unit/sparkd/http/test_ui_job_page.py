@@ -17,7 +17,7 @@ from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport, Wor
 from sparkd.http.log_relay import Tail
 from sparkd.http.ui.views import driver_or_executor_row
 from sparkd.processes.supervise import Exit, decide_restart
-from sparkd.util.stderr_excerpt import build_excerpt, exception_summary, last_exception
+from sparkd.util.stderr_excerpt import build_excerpt
 
 #: The end of a PySpark job's stderr after an error in a task. PySpark misplaces the underlines of the frames that it rebuilds.
 STDERR = b"""Traceback (most recent call last):
@@ -69,8 +69,7 @@ def jobs(monkeypatch: pytest.MonkeyPatch) -> Jobs:
     harness = Jobs()
 
     async def tail(_, driver) -> Tail:
-        log = harness.stderr.replace(b"{id}", driver.id.encode())
-        return Tail(build_excerpt(log, False).tail, exception=exception_summary(log), error=last_exception(log))
+        return Tail.from_stderr(harness.stderr.replace(b"{id}", driver.id.encode()))
 
     monkeypatch.setattr("sparkd.http.ui.master_pages.fetch_stderr_tail", tail)
     return harness
@@ -85,13 +84,13 @@ def test_the_box_starts_with_the_exception(jobs: Jobs) -> None:
     )
 
 
-def test_the_box_starts_with_the_last_lines_after_a_handled_exception(jobs: Jobs) -> None:
+def test_the_box_shows_both_the_exception_and_the_output_after_it(jobs: Jobs) -> None:
     jobs.stderr += b"checked\n" * 60 + b"14 rows failed <validation>\n"
     driver_id = jobs.run()
     jobs.end(driver_id, "FAILED", 1, "exit code 1")
-    assert jobs.box(driver_id).startswith(
-        "Last lines of stderr: checked checked 14 rows failed <validation> exit code 1 Last exception in stderr"
-    )
+    box = jobs.box(driver_id)
+    assert box.startswith("Last exception in stderr: ValueError: could not convert")
+    assert box.endswith("Last lines of stderr: checked checked 14 rows failed <validation> exit code 1")
 
 
 @pytest.mark.parametrize(
@@ -117,7 +116,7 @@ def test_an_exception_follows_the_timeout_that_stopped_the_job(jobs: Jobs) -> No
     driver_id = jobs.run(timeout_s=3.0)
     jobs.wait(4)
     box = jobs.box(driver_id)
-    assert box.startswith("timed out 3 s after its submission") and "Last exception in stderr ValueError" in box
+    assert box.startswith("timed out 3 s after its submission") and "Last exception in stderr: ValueError" in box
     assert "never started" not in box
 
 

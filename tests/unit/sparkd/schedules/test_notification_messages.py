@@ -111,8 +111,12 @@ def test_the_last_lines_are_quoted_only_after_a_traceback_and_without_a_part_of_
     submission = {"environment": {"DB": "q" * 20}}
     lines = f"ValueError: 2 errors\n{'.' * 990}{'q' * 20}\n"
     quoted = notifications.quote_lines_after_traceback(f'Traceback (most recent call last):\n  File "a.py"\n{lines}', submission, ())
-    assert notifications.redact_failure_cause(quoted, submission).endswith(f"ValueError: 2 errors\n{'.' * 990}(redacted)")
+    assert notifications.redact_failure_cause(quoted, submission) == (
+        f"Last exception in stderr:\nValueError: 2 errors\nLast lines of stderr:\n{'.' * 990}(redacted)"
+    )
     assert notifications.quote_lines_after_traceback(lines, submission, ()) == ""
+    quoted = notifications.quote_lines_after_traceback("closed\n", submission, (), f"E: {'.' * 987}{'q' * 20}")
+    assert notifications.redact_failure_cause(quoted, submission).endswith(".(redacted)\nLast lines of stderr:\nclosed")
 
 
 def test_stderr_is_quoted_only_if_the_runs_variables_are_known():

@@ -16,6 +16,7 @@ from sparkd.util.stderr_excerpt import (
     describe_last_lines,
     exception_summary,
     last_exception,
+    uncaught_exception,
 )
 
 #: The output of real drivers on Spark 3.5.9 and 4.3.0, with shortened paths.
@@ -111,7 +112,7 @@ def test_a_handled_exception_is_not_the_cause(tmp_path: Path, later: str) -> Non
     log = run_python(
         tmp_path, f"import logging, sys\ntry: 1 / 0\nexcept Exception: logging.exception('a')\n{later}\nsys.exit('14 rows failed')"
     )
-    assert last_exception(log) == ""
+    assert (uncaught_exception(log), last_exception(log)) == ("", "ZeroDivisionError: division by zero")
     assert describe_last_lines(build_excerpt(log, False).tail).endswith("\n14 rows failed")
 
 
@@ -130,7 +131,7 @@ def test_a_handled_exception_is_not_the_cause(tmp_path: Path, later: str) -> Non
 )
 def test_each_form_of_an_uncaught_exception_is_found(tmp_path: Path, program: str, expected: str) -> None:
     log = run_python(tmp_path, program)
-    assert last_exception(log) == expected
+    assert uncaught_exception(log) == expected
     assert exception_summary(log).startswith(expected)
 
 
@@ -144,19 +145,19 @@ def test_each_form_of_an_uncaught_exception_is_found(tmp_path: Path, program: st
     ],
 )
 def test_the_output_of_the_shutdown_does_not_hide_an_uncaught_exception(later: str) -> None:
-    assert last_exception(f"{PYTHON}KeyError: 1\n{later}".encode()) == "KeyError: 1"
+    assert uncaught_exception(f"{PYTHON}KeyError: 1\n{later}".encode()) == "KeyError: 1"
 
 
 def test_a_long_message_of_spark_belongs_to_its_exception() -> None:
     error = "pyspark.errors.exceptions.captured.AnalysisException: [UNRESOLVED_COLUMN] x;"
     log = f"{PYTHON}{error}\n'Project ['x]\n+- Range (0, 1)\n\n"
-    assert last_exception((log + RECORD).encode()) == error
-    assert last_exception(f"{log}14 rows failed\n".encode()) == ""
+    assert uncaught_exception((log + RECORD).encode()) == error
+    assert uncaught_exception(f"{log}14 rows failed\n".encode()) == ""
 
 
 @pytest.mark.parametrize("path", sorted(RECORDED.iterdir()), ids=lambda path: path.name)
 def test_the_exception_of_a_real_driver_is_its_cause(path: Path) -> None:
-    assert last_exception(path.read_bytes())
+    assert uncaught_exception(path.read_bytes())
 
 
 def test_the_last_lines_are_labelled() -> None:
