@@ -157,14 +157,16 @@ def _reject_extra_indexes_that_pip_ignores(project: Project) -> None:
     """Raise BuildError if uv would use an extra index that pip discards at a later --index-url."""
     lines = project.requirements_file.lines
     used_by_pip: list[str] = []
+    index_file = ""
     for line in lines:
         if line.index_url:
             used_by_pip = [line.index_url]
+            index_file = line.included_file or project.source_name
         used_by_pip += line.extra_index_urls
     ignored = [url for line in lines for url in line.extra_index_urls if url not in used_by_pip]
     if ignored:
         raise BuildError(
-            f"{project.source_name} has --extra-index-url {strip_url_secrets(ignored[0])} before --index-url. "
+            f"{project.source_name}: --extra-index-url {strip_url_secrets(ignored[0])} precedes the --index-url in {index_file}. "
             "pip ignores that extra index, so the job could get other packages than pip installs. "
             "Move the extra index after the last --index-url, or delete it."
         )

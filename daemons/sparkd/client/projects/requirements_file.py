@@ -10,7 +10,7 @@ import os
 import re
 import shlex
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from packaging.requirements import InvalidRequirement, Requirement
@@ -60,6 +60,8 @@ class Line:
     disables_indexes: bool
     trusted_hosts: tuple[str, ...]
     allows_prereleases: bool
+    #: The path of the included file that has the line, or "" for the main file.
+    included_file: str = ""
 
 
 @dataclass(frozen=True)
@@ -104,7 +106,7 @@ def read_with_includes(path: Path, parents: frozenset[Path] = frozenset()) -> Re
         target = path.parent / line.include
         if line.include and target.is_file() and target.resolve() not in parents:
             included = read_with_includes(target, parents | {target.resolve()})
-            lines += included.lines
+            lines += [replace(inner, included_file=inner.included_file or str(target)) for inner in included.lines]
             texts.append(included.text)
     return RequirementsFile(tuple(lines), "\n".join(texts))
 

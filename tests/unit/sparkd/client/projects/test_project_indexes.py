@@ -90,7 +90,8 @@ def test_an_extra_index_that_pip_ignores_is_rejected(laptop, extra, lines):
     index = f"-i {laptop.url}/company"
     lines = lines.replace("EXTRA", f"--extra-index-url {extra.replace('//', '//ada:hush@')}").replace("INDEX", index)
     laptop.write({"requirements.txt": f"{lines}\nrates", "base.txt": index})
-    with pytest.raises(ClientError, match=f"--extra-index-url {extra} before --index-url"):
+    file = "base.txt" if "base.txt" in lines else "requirements.txt"
+    with pytest.raises(ClientError, match=f"--extra-index-url {extra} precedes the --index-url in .*{file}"):
         laptop.output()
 
 
