@@ -102,9 +102,11 @@ def _respond_to_known_request_id(cluster: ClusterState, event: SubmitDriver, dri
     is_scheduled = event.request_id.startswith(SCHEDULE_PREFIX)
     difference = requests.describe_difference(driver, event.description) if driver and not is_scheduled else ""
     if driver and difference:
+        note = " Any changed file of the uploaded directory counts, such as a log." if difference == requests.OTHER_FILES else ""
         message = (
-            f"The request id {event.request_id!r} belongs to {driver_id} ({driver.state}), which was submitted with {difference}. "
-            f"Nothing was started. To run this job, use a new request id. For the existing driver's output, run: sparkd logs -f {driver_id}"
+            f"The request id {event.request_id!r} has already been accepted as {driver_id} ({driver.state}), with {difference}.{note} "
+            f"No second driver was started. For that driver's output, run: sparkd logs -f {driver_id}. "
+            "Use a new request id only if you want another run."
         )
         _reject_submission(cluster, Answer(event.token, False, message, driver_id))
         return

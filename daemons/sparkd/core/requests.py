@@ -13,6 +13,7 @@ from .values import DriverDescription
 #: The prefix of request ids that the master generates for Spark's RPC clients, which send no request id themselves. The full form is
 #: rpc-DIGEST-MILLISECONDS: a hash of the submission, followed by the time.
 RPC_PREFIX = "rpc-"
+OTHER_FILES = "other uploaded files"
 
 
 class RequestIndex:
@@ -90,7 +91,7 @@ def describe_difference(driver: Driver, repeated: DriverDescription) -> str:
     if has_other_arguments:
         return "other arguments"
     if has_other_directory or _file_hashes(first) != _file_hashes(repeated):
-        return "other uploaded files"
+        return OTHER_FILES
     return ""
 
 

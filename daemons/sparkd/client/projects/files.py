@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import unicodedata
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
@@ -16,7 +17,7 @@ from pathlib import Path
 from types import MappingProxyType
 
 from . import git, ignore_rules
-from .ignore_rules import SPARKDIGNORE, IgnoreFile, is_excluded_by_ignore_files
+from .ignore_rules import SPARKDIGNORE, IgnoreFile, escape_name, is_excluded_by_ignore_files
 from .placeholders import find_placeholders
 from .secret_files import NO_SECRETS, SecretFiles, describe_omitted_secret_file, is_env_file_name, looks_like_secret
 
@@ -80,10 +81,11 @@ def report_omitted_files(files: Files, uploaded: Collection[str], notice: Callab
 
 def _describe_withheld_files(withheld: Iterable[str]) -> str:
     names = [_replace_invalid_unicode(name) for name in withheld]
-    text = f"Left out as possible secrets: {', '.join(names)}. To upload such a file, add a line such as !{names[0]} to .sparkdignore."
+    text = f"Left out as possible secrets: {', '.join(names)}"
+    text += f". To upload such a file, add a line such as !{escape_name(names[0])} to .sparkdignore."
     env_files = [name for name in names if is_env_file_name(Path(name).name)]
     if env_files:
-        text += f" To pass only the variables, use --env-file {env_files[0]}."
+        text += f" To pass only the variables, use --env-file {shlex.quote(env_files[0])}."
     return text
 
 
@@ -93,9 +95,9 @@ def _describe_ignored_files(ignored: Iterable[str]) -> str:
     text = f"Left out as ignored: {', '.join(names[:MAX_REPORTED_NAMES])}"
     if len(names) > MAX_REPORTED_NAMES:
         text += f" and {len(names) - MAX_REPORTED_NAMES} more"
-    text += f". To upload such a file, add a line such as !{names[0]} to .sparkdignore."
+    text += f". To upload such a file, add a line such as !{escape_name(names[0])} to .sparkdignore."
     if _may_be_env_file(names[0]):
-        text += f" To pass only the variables, use --env-file {names[0]}."
+        text += f" To pass only the variables, use --env-file {shlex.quote(names[0])}."
     return text
 
 
@@ -118,13 +120,13 @@ def _find_output_directories(root: Path, outputs: Iterable[str]) -> dict[str, Pa
     """Return the directories that a program expects, even if they are ignored: the parents of its outputs and of their placeholders.
 
     An output without a placeholder is not created, because Spark's default save mode rejects an existing path.
+    The parents need not exist locally. The first fetch creates them, which must not change the archive of a repeated submission.
     """
     directories = {}
     for output in outputs:
         for path in (root / output, *find_placeholders(root / output)):
             for parent in path.relative_to(root).parents[:-1]:
-                if (root / parent).is_dir():
-                    directories[f"{parent}/"] = root / parent
+                directories[f"{parent}/"] = root / parent if (root / parent).is_dir() else root
     return directories
 
 
@@ -280,8 +282,13 @@ class _Selector:
         elif not path.is_dir() or os.path.realpath(path) in scope.ancestors:
             self._notice(f"Skipping {name}, which is a broken or circular link, or a special file.")
         else:
-            self._paths[name] = path
-            return self._walk_directory(path, scope)
+            count = len(self._paths)
+            ignored = self._walk_directory(path, scope)
+            # A hidden directory that ignores all of its own content is a tool's cache, such as .pytest_cache.
+            is_cache = len(self._paths) == count and path.name.startswith(".") and (path / ".gitignore").is_file()
+            if not is_cache:
+                self._paths[name] = path
+            return ignored
         return []
 
     def _select_exceptions_below_ignored(self, name: str, path: Path, scope: _Scope) -> list[str]:

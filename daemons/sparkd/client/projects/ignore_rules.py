@@ -66,6 +66,11 @@ def is_excluded_by_ignore_files(files: Sequence[IgnoreFile], path: Path, is_dire
     return None
 
 
+def escape_name(name: str) -> str:
+    """Return the pattern that matches a name literally."""
+    return re.sub(r"[*?[\\]|(?<=\s)#| $", r"\\\g<0>", name)
+
+
 def read_ignore_file(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], None]) -> IgnoreFile:
     """Read an ignore file. `ignores_case` is git's setting, and does not apply to .sparkdignore. Raises BuildError."""
     is_sparkdignore = path.name == SPARKDIGNORE

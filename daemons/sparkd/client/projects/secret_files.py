@@ -11,14 +11,23 @@ from pathlib import Path
 
 from ...shared import text_files
 
-#: Matches .env, its variants such as .env.local, .env-prod and prod.env, an editor's backup .env~, and direnv's .envrc.
-_ENV_FILE = re.compile(r"\.env(rc)?([._~-].*)?|.+\.env~?")
+#: Matches the suffix of a backup or a stage. With another suffix, a name such as settings.env.py is usually source code.
+_VARIANT = r"[._-](local|bak|backup|old|orig|save|swp|tmp|dev|development|test|stage|staging|prod|production|\d+)"
+#: Matches .env, its variants such as .env.local, prod.env and prod.env.bak, an editor's backup .env~, and direnv's .envrc.
+_ENV_FILE = re.compile(rf"\.env(rc)?([._~-].*)?|.+\.env({_VARIANT})*~?")
 #: A file such as .env.example or example.env shows the names of the variables, and has no secrets.
 _TEMPLATE = re.compile(r"(.*[._-])?(example|sample|template|dist)(\.env)?")
 #: Matches the files with logins, and the default names of SSH's private keys.
-_CREDENTIALS_FILE = re.compile(r"\.netrc|\.pypirc|id_(rsa|dsa|ecdsa|ed25519)(_sk)?")
-#: Matches a private key of OpenSSL, OpenSSH, PGP or PuTTY at the start of a line, or in a service account's JSON file.
-_PRIVATE_KEY = re.compile(rb'(?m)(^|"private_key"\s*:\s*")-----BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)?-----|^PuTTY-User-Key-File-')
+_CREDENTIALS_FILE = re.compile(r"[._]netrc|\.pypirc|\.pgpass|\.git-credentials|id_(rsa|dsa|ecdsa|ed25519)(_sk)?")
+#: Matches a private key of OpenSSL, OpenSSH, PGP or PuTTY, also inside YAML or JSON. A BEGIN line without a body is documentation.
+_PRIVATE_KEY = re.compile(
+    rb"""
+    -----BEGIN\ [A-Z0-9 ]*PRIVATE\ KEY(\ BLOCK)?----- (\s|\\[rn])++
+    ( (Proc-Type|Version|Comment): | [A-Za-z0-9+/]{32} | [A-Za-z0-9+/=]++ (\s|\\[rn])++ -----END )
+    | ^PuTTY-User-Key-File-
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
 #: A larger file is data, even if it quotes a key. A key with its chain of certificates has a few KiB.
 _KEY_FILE_LIMIT = 64 * 1024
 

@@ -203,7 +203,7 @@ def test_a_repeated_request_id_is_reported(harness: Harness, capsys: Captured, o
     assert cli.run(["submit", *options, "--request-id", "a1", "--", "echo", "tuesday"]) == 1
     out, err = capsys.readouterr()
     assert not out
-    assert f"The request id 'a1' belongs to {driver_id} (FINISHED), which was submitted with other arguments" in err
+    assert f"The request id 'a1' has already been accepted as {driver_id} (FINISHED), with other arguments" in err
     assert cli.run(["submit", *options, "--request-id", "a1", "--", "echo", "monday"]) == 0
     out, err = capsys.readouterr()
     assert out == ("monday\n" if "--follow" in options else f"{driver_id}\n")

@@ -104,3 +104,9 @@ def test_other_options_and_packages_do_not_make_another_job(second):
 
 def test_a_redeployed_schedule_does_not_start_its_run_again():
     assert submit_twice(JOB, COMMAND, request_id="schedule:nightly-1700000000").existing
+
+
+def test_the_rejection_names_the_accepted_driver_and_explains_a_changed_directory():
+    answer = submit_twice(JOB, EDITED_PROJECT)
+    assert f"already been accepted as {answer.id}" in answer.message and "such as a log" in answer.message
+    assert "such as a log" not in submit_twice(JOB, replace(JOB, arguments=())).message
