@@ -85,11 +85,18 @@ _OTHER_SECRET_OPTIONS = ("--pwd", "--cookie", "--oauth2-bearer")
 _FLAG_NAME = re.compile(r"^(?:no|ask|skip|use|with|without)-|-(?:stdin|prompt)$")
 #: The options whose value can be `user:password`. The last alternative is -u, which can follow curl's other short options.
 _LOGIN_OPTION = r"--(?:user|proxy-user|auth|basic-auth)|-[fikLsSv]{0,6}[uU]"
-#: Matches the start of `user:password`. A URL, numeric ids such as 1000:1000 and a reference to a variable do not match.
-_LOGIN_START = r"""(?:\\?["'])?(?!jdbc:|\d+:\d+(?![^\s"']))[\w${}][\w.@+${}\\/-]{0,200}+["']?:(?!//|"?\$[({A-Z_])"""
+#: Matches the start of `user:password`, whose user can be empty. A URL, numeric ids such as 1000:1000 and job.py:main do not match.
+_LOGIN_USER = r"""(?!jdbc:|\d*:\d+(?![^\s"'])|[\w./-]{1,200}\.py:)(?:[\w${}][\w.@+${}\\/-]{0,200}+)?["']?:(?!//)"""
+#: Matches that start in a shell line. Outside single quotes, a password that is a reference to a variable does not match.
+_LOGIN_START = rf"""(?:'{_LOGIN_USER}|(?:\\?")?{_LOGIN_USER}(?!"?\$[({{A-Z_]))"""
 _BEFORE_LOGIN = re.compile(
     rf"""(?P<quote>["'])?(?<![\w.-])(?:{_LOGIN_OPTION})(?:{_BEFORE_VALUE}|(?P<joined>=|(?<=-[uU])))(?={_LOGIN_START})"""
 )
+#: Matches the option in an argument such as --user=ada:password.
+_JOINED_LOGIN = re.compile(rf"(?:{_LOGIN_OPTION})(?:=|(?<=-[uU]))(?={_LOGIN_USER})")
+#: Matches a name in SQL's OPTIONS (name 'value', ...).
+_SQL_OPTION = re.compile(r"""[(,]\s*+["'`]?(?P<name>\w[\w.-]{0,200}+)["'`]?\s++(?=\\?["'])""")
+_SQL_STRING = re.compile(r"""\\"[^"]*"?|(?:"(?:\\.|[^"\\])*+"?|'(?:\\.|[^'\\])*+'?)++""", re.DOTALL)
 #: Matches `Name:` at the start of a line, after a quote, or after the option for a header. Elsewhere, such text is part of a sentence.
 _HEADER = re.compile(
     r"""(?:^[ \t<>]*+|(?P<quote>["'])|(?P<option>-H[ \t]*+|--header[= \t]++))(?P<name>\w[\w-]{0,200}+):(?!//)(?P<space>[ \t]*+)""",
@@ -199,6 +206,7 @@ def redact(text: str, mask: str = REDACTED) -> str:
     text = _mask_values(text, _HEADER, _match_secret_header_value, mask)
     text = _mask_values(text, _OPTION, _match_secret_option_value, mask)
     text = _mask_values(text, _BEFORE_LOGIN, _match_login, mask)
+    text = _mask_values(text, _SQL_OPTION, _match_secret_sql_value, mask)
     return _SECRET_ASSIGNMENT.sub(rf"\g<1>{mask}", text)
 
 
@@ -218,6 +226,11 @@ def _match_login(option: re.Match[str]) -> re.Match[str] | None:
     """Return the `user:password` that follows an option. One pair of quotes can enclose both."""
     shares_quotes = option["quote"] and option["joined"] is not None
     return (_REST_OF_QUOTE[option["quote"]] if shares_quotes else _SHELL_WORD).match(option.string, option.end())
+
+
+def _match_secret_sql_value(option: re.Match[str]) -> re.Match[str] | None:
+    """Return the string that follows the name of a SQL option, if the name denotes a credential."""
+    return _SQL_STRING.match(option.string, option.end()) if _is_credential(option["name"], "") else None
 
 
 def _match_secret_header_value(header: re.Match[str]) -> re.Match[str] | None:
@@ -257,12 +270,12 @@ def redact_arguments(arguments: Iterable[str]) -> tuple[str, ...]:
     for given in arguments:
         name, equals, _ = given.partition("=")
         is_named = bool(re.fullmatch(r"\S+", name)) and "://" not in name and is_redacted_name(name)
-        is_login = follows_login_option and re.match(_LOGIN_START, given)
+        is_login = follows_login_option and re.match(rf"""["']?{_LOGIN_USER}""", given)  # No shell expands a separate argument.
         if is_login or (hide_next and not given.startswith("-")):
             shown.append(REDACTED)
         elif is_named and equals:
             shown.append(f"{redact(name)}={REDACTED}")  # The name can be a header whose value ends with =.
-        elif login := _BEFORE_LOGIN.match(given):
+        elif login := _JOINED_LOGIN.match(given) or _BEFORE_LOGIN.match(given):
             shown.append(login[0] + REDACTED)
         else:
             shown.append(redact(given))

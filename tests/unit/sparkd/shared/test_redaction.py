@@ -179,6 +179,8 @@ def test_memory_for_a_long_list_of_assignments_is_linear():
         ("curl -H 'x-functions-key: hidden' host", "curl -H 'x-functions-key: *' host"),
         ("curl -u admin:hidden host", "curl -u * host"),
         ("curl -sSu 'ada@example.org:hidden hidden' host", "curl -sSu * host"),
+        ("curl -u :hidden host", "curl -u * host"),
+        ("curl -u 'bob:$Ehidden' host", "curl -u * host"),
         ("curl -uadmin:hidden host", "curl -u* host"),
         ("curl --user='admin:hidden hidden' host", "curl --user=* host"),
         ("curl --proxy-user hidden: host", "curl --proxy-user * host"),
@@ -199,6 +201,8 @@ def test_a_secret_is_hidden_in_a_shell_line_and_in_separate_arguments(line: str,
         "db:\n  password: hidden hidden\n",
         "a Authorization=Bearer hidden",
         "> Authorization: Basic hidden",
+        "CREATE TABLE t USING jdbc OPTIONS (password 'hidden hidden', user 'ada')",
+        "OPTIONS (user 'ada',\n  'fs.s3a.secret.key' \"hidden\")",
         "private_key: -----BEGIN PRIVATE KEY-----\nhidden",
     ],
 )
@@ -216,6 +220,9 @@ def test_a_secret_is_hidden_in_other_text(text: str) -> None:
         "docker run -u 1000:1000 image",
         "date -u +%H:%M",
         "python -u job.py 12:30",
+        "python -u jobs/daily.py:main",
+        'curl -u "bob:$PASSWORD" host',
+        "OPTIONS (user 'ada', dbtable 'tokens')",
         "beeline -u jdbc:hive2://host:10000",
         "redis-cli -u redis://host:6379",
         "curl -H 'Content-Type: text/csv' -H 'Idempotency-Key: 7' --user ada host",
@@ -227,9 +234,15 @@ def test_ordinary_arguments_stay_visible(line: str) -> None:
     assert secret_keys.redact(line) == line
 
 
-@pytest.mark.parametrize("part", ["-a ", "-a", '-u "', "--token '", "'a:", "-H ", " ", "\n", "a-", "-u a", '--token "\\', "'token:\""])
+@pytest.mark.parametrize(
+    "part", ["-a ", "-a", '-u "', "--token '", "'a:", "-H ", " ", "\n", "a-", "-u a", "(token '", ", ", '--token "\\', "'token:\""]
+)
 def test_the_time_of_redaction_is_linear(part: str) -> None:
     def measure(repeats: int) -> float:
         return min(timeit.repeat(lambda: secret_keys.redact(part * repeats), timer=time.process_time, number=1, repeat=3))
 
     assert measure(8000) < 4 * 16 * measure(500)
+
+
+def test_a_dollar_sign_in_a_separate_argument_is_a_part_of_the_password() -> None:
+    assert secret_keys.redact_arguments(["curl", "--user=bob:$Ehidden"]) == ("curl", "--user=(redacted)")
