@@ -183,7 +183,9 @@ class Notifications:
         obstacle = self._master.schedules.status(schedule.name).reason if is_still_waiting else ""
         arguments = (*driver.description.argv, *driver.description.arguments) if driver else ()
         # The search for many variables in a long text must not delay the lease's renewal.
-        quoted = tail.error or await asyncio.to_thread(notifications.quote_lines_after_traceback, tail.text, schedule.submission, arguments)
+        quoted = tail.error or await asyncio.to_thread(
+            notifications.quote_lines_after_traceback, tail.text, schedule.submission, arguments, tail.last_exception
+        )
         cause = notifications.describe_failure_cause(result, cluster, tail.cause, quoted, obstacle)
         cause = await asyncio.to_thread(notifications.redact_failure_cause, cause, schedule.submission, arguments)
         return notifications.build_message(schedule, cause, driver is not None, self._cluster_name_and_web_urls(), url)
