@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, given, settings, strategies
 from random_budget import IS_FULL, scale_to_budget
 from yaml.constructor import SafeConstructor
 
@@ -58,6 +58,19 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, p
         with suppress(OSError):  # NFS cannot lock a file that is open only for reading.
             fcntl.flock(file, fcntl.LOCK_EX)
         return (yield)
+
+
+def pytest_collection() -> None:
+    """Let Hypothesis register its random generator before gc.freeze().
+
+    Hypothesis warns if the garbage collector finds no reference to the generator, and the collector does not search frozen objects.
+    """
+
+    @given(strategies.none())
+    def first_example(value: None) -> None:
+        pass
+
+    first_example()
 
 
 def pytest_collection_finish() -> None:
