@@ -110,7 +110,6 @@ def test_a_public_cluster_address_is_rejected_on_new_hosts() -> None:
 
 
 @pytest.mark.usefixtures("orphans")
-@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_the_listeners_release_their_ports(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     ports = free_ports(2)
