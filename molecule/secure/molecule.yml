@@ -1,5 +1,5 @@
 ---
-# Switches a running cluster from open to secure and back, removes a user's access, and adds a worker to the secure cluster.
+# Switches a running cluster from open to secure and back, removes a user's access, and repairs expired certificates.
 scenario:
   test_sequence:
     - destroy

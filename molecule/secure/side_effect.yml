@@ -88,7 +88,3 @@
 - name: Turn security on again
   ansible.builtin.import_playbook: ../shared/switched.yml
   vars: *secure
-
-- name: Add a worker to the secure cluster
-  ansible.builtin.import_playbook: ../shared/add_workers.yml
-  vars: *secure

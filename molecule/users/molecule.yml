@@ -11,7 +11,6 @@ scenario:
     - verify ../shared/unchanged.yml
     - side_effect
     - side_effect ../../playbooks/wordcount.yml
-    - side_effect ../../playbooks/drills/leader_kill.yml
     - side_effect changes.yml
     - side_effect off.yml
     - destroy

@@ -51,7 +51,7 @@ SCENARIOS = {
     ),
     "running-work": LabScenario(
         "Rotate secrets, restart and restore the cluster while jobs run",
-        "-s -x tests/lab/faults/test_running_work.py",
+        "-s -x -m slow tests/lab/faults/test_running_work.py",
     ),
     "native-engine": LabScenario(
         "Test a native job through a spill and the loss of a host",

@@ -21,7 +21,6 @@ all:
     spark_connect_cores: 1
     spark_connect_memory: 600m
     spark_connect_start_timeout_s: 600
-    drill_shells: [option]
     spark_queues: {etl: {guarantee: 50}, default: {guarantee: 50}}
     # The playbooks of this scenario override `listed` to add and remove users.
     listed: alice bob
