@@ -27,12 +27,8 @@
   when: __preflight_inventory.needs_facts
   check_mode: false
 
-- name: Compute the sizes of workers, drivers and executors
-  preflight_sizes:
-  register: __preflight_sizes
-  run_once: true
-  when: __preflight_inventory.needs_sizes | default(false)
-  check_mode: false
+- name: Compute the sizes
+  ansible.builtin.import_tasks: sizes.yml
 
 - name: Check whether restarting Apache's workers would affect applications
   ansible.builtin.include_tasks: {file: restarts.yml, apply: {tags: [always]}}
@@ -53,7 +49,3 @@
   ansible.builtin.group_by:
     key: preflight_secrets_differ
   changed_when: false
-
-# This task changes the hosts, so it must follow all checks.
-- name: Record the locations that this project owns
-  ansible.builtin.import_role: {name: takeover, rolespec_validate: false}

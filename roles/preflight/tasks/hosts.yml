@@ -44,11 +44,16 @@
   check_mode: false
   tags: [always]
 
+# Both files compute the sizes, which can depend on the facts that further_checks.yml gathers.
 - name: Run the checks that only some clusters need
   ansible.builtin.include_tasks:
     file: >-
       {{ 'further_checks.yml' if __preflight_inventory.needs_facts or __preflight_verdict.fragile or __preflight_verdict.unpredictable
-         or __preflight_verdict.switch or __preflight_verdict.secrets_differ or __preflight_inventory.needs_sizes | default(false)
-         or __preflight_host.facts.foreign.pending | default(false) else 'done.yml' }}
+         or __preflight_verdict.switch or __preflight_verdict.secrets_differ else 'sizes.yml' }}
     apply: {tags: [always]}
+  tags: [always]
+
+# This task changes the hosts, so it must follow all checks.
+- name: Record the locations that this project owns
+  ansible.builtin.import_role: {name: takeover, rolespec_validate: false}
   tags: [always]

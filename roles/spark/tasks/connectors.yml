@@ -22,3 +22,7 @@
   spark_configuration: {only_new_jars: true}
   # No driver may get a property that names a class that another host's executors lack.
   any_errors_fatal: true
+
+# A cluster with a catalog always has connectors, because the catalog needs its database driver.
+- name: Test the catalog's database
+  ansible.builtin.import_tasks: catalog_login.yml

@@ -52,3 +52,9 @@
   host_files:
     files: "{{ _sparkd_secret_files[:4] }}"
   no_log: true
+
+- name: Write the masters' secrets
+  become: true
+  host_files:
+    files: "{{ _sparkd_secret_files }}"
+  no_log: true

@@ -8,11 +8,7 @@
 
 - name: Install ZooKeeper's jars
   when: spark_artifact.zookeeper is defined
-  ansible.builtin.include_role:
-    name: artifact
-    rolespec_validate: false
-  vars:
-    artifact_name: "{{ spark_artifact.zookeeper.name }}"
-    artifact_path: "{{ spark_artifact.zookeeper.path }}"
-    artifact_sha256: "{{ spark_artifact.zookeeper.sha256 }}"
-    artifact_dest: "{{ _zookeeper_directory }}"
+  become: true
+  artifact_install:
+    archive: "{{ spark_artifact.zookeeper }}"
+    dest: "{{ _zookeeper_directory }}"
