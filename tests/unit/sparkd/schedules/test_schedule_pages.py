@@ -128,6 +128,7 @@ def test_a_night_that_is_being_repeated_offers_no_second_run_and_then_counts_as_
 
 def test_run_now_starts_a_run_after_the_history_has_dropped_the_previous_one(world, monkeypatch):
     monkeypatch.setattr(history, "MAX_RESULTS", 1)
+    monkeypatch.setattr(history, "RECENT_RESULTS", 1)
     world.deploy()
     for number in range(2):
         (form,) = forms(world).values()
