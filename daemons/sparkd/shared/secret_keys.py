@@ -203,6 +203,8 @@ def redact(text: str, mask: str = REDACTED) -> str:
     """Hide the credentials in a text, and the login and the query string of each URL."""
     # These come first, because masking the first line of a private key would leave the other lines unrecognizable.
     text = _EMBEDDED.sub(lambda match: match[0].replace(match[match.lastindex or 0], mask), redact_urls(text, mask))
+    if text.isalnum():  # The other forms have a separator, and a command line can have thousands of plain words.
+        return text
     text = _mask_values(text, _HEADER, _match_secret_header_value, mask)
     text = _mask_values(text, _OPTION, _match_secret_option_value, mask)
     text = _mask_values(text, _BEFORE_LOGIN, _match_login, mask)

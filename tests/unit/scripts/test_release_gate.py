@@ -78,9 +78,9 @@ def test_no_result_of_other_code_or_another_previous_release_counts(gate, tmp_pa
 
 
 def test_a_change_to_the_manual_repeats_one_stage_and_the_report_names_each_commit(gate, tmp_path, capsys):
-    first = commit_change(tmp_path, "docs/jobs.md")
+    first = commit_change(tmp_path, "docs/debug.md")
     assert gate() == (0, TARGETS)
-    second = commit_change(tmp_path, "docs/jobs.md")
+    second = commit_change(tmp_path, "docs/debug.md")
     assert gate("--list") == (1, [])
     capsys.readouterr()
     assert gate() == (0, ["manual-tests"])
@@ -110,7 +110,7 @@ def test_a_new_commit_with_the_same_files_repeats_only_the_failed_stage(gate, tm
 def test_a_code_change_counts_although_the_last_commit_changes_only_the_manual(gate, tmp_path):
     assert gate("faults") == (0, ["faults"])
     commit_change(tmp_path, "site.yml")
-    commit_change(tmp_path, "docs/jobs.md")
+    commit_change(tmp_path, "docs/debug.md")
     assert gate("faults") == (0, ["faults"])
 
 
