@@ -23,7 +23,7 @@
     path: "{{ lab_dir }}"
     state: absent
   run_once: true
-  when: lab_dir is regex('/\.lab/' ~ lab_name ~ '$')
+  when: lab_dir is regex('/[.]lab/' ~ lab_name ~ '$')
 
 - name: Remove the lab images
   lab_image:

@@ -5,7 +5,7 @@
 - name: Validate the lab directory
   ansible.builtin.assert:
     that:
-      - lab_dir is regex('/\.lab/' ~ lab_name ~ '$')
+      - lab_dir is regex('/[.]lab/' ~ lab_name ~ '$')
     fail_msg: "{{ _lab_bad_dir | spark_ha.standalone.runnable }}"
     quiet: true
   run_once: true

@@ -191,11 +191,11 @@ def test_the_worker_tracks_fetches_and_explains_deleted_files(sparkd, cluster):
     driver = driver_of(sparkd("submit --wait --output out", "echo 1 >out; echo log; exit 1", code=1))
     logs = cluster.work_dir("worker-1") / driver / "1"
     assert working_files.has_unfetched_outputs(logs)
-    sparkd(f"fetch {driver} out")
+    sparkd(f"fetch {driver} out", code=1)  # The job has failed, so the copy may be incomplete.
     until(lambda: not working_files.has_unfetched_outputs(logs), 60, "the record of the fetch")
     until((cluster.work_dir("worker-1") / ".sparkd/run" / driver / "d1" / staged_files_sweep.DONE).exists)
     retention._remove_working_files(logs, "")
-    assert "disk was nearly full" in sparkd(f"fetch {driver} out --overwrite", code=1).err
+    assert "disk was nearly full" in sparkd(f"fetch {driver} out --to again", code=1).err
     assert sparkd(f"logs {driver}").out == "log\n"
 
 
