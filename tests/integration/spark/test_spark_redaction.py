@@ -64,7 +64,8 @@ def test_secrets_stay_hidden(kind: str, tmp_path: Path) -> None:
     settings |= {"spark.driver.memory": "512m", "spark.executor.memory": "512m", "spark.cores.max": "1", "spark.ui.enabled": "true"}
     if kind == "client":  # No worker starts this driver, and Spark's launcher puts its JVM options on the command line.
         del settings["spark.driver.extraJavaOptions"]
-    (tmp_path / "job.conf").write_text(format_spark_properties(settings))
+    # `sparkd submit` rejects a plain # after a space as a comment.
+    (tmp_path / "job.conf").write_text(format_spark_properties(settings).replace(" #", " \\#"))
     program, jar = str(tmp_path / "program.py"), str(next((home / "jars").glob("spark-launcher_*.jar")))
     shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 1100, "recovery": "filesystem"}
     with LocalCluster(tmp_path / "cluster", environ={**os.environ, "SPARK_HOME": str(home), "LC_ALL": "C.UTF-8"}, **shape) as cluster:

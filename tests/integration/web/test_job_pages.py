@@ -157,6 +157,7 @@ def test_a_failover_with_filesystem_recovery(page: Page, tmp_path: Path) -> None
         page.set_viewport_size({"width": 1280, "height": 300})
         page.goto(leader_url(cluster))
         expect(page.locator(".addresses")).to_contain_text(re.compile(r"spark://127.0.0.1:\d+,127.0.0.1:\d+"))
+        expect(page.get_by_role("navigation", name="Masters").locator(".master")).to_have_count(2)
         expect(page.locator("#live")).to_have_text("live")
         page.locator("footer").scroll_into_view_if_needed()
         assert page.evaluate("scrollY") > 100
