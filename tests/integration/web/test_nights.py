@@ -33,8 +33,8 @@ PASSWORD = "only-for-this-test-password"
 HASHED = bcrypt.hashpw(PASSWORD.encode(), bcrypt.gensalt(4)).decode()
 # The worker needs accounts that exist on this host.
 CI = User("ci", Role.SUBMITTER, HASHED, account="nobody", secret="only-for-this-test-ci")
-STRANGER = User("bob", Role.SUBMITTER, HASHED, account="daemon", secret="only-for-this-test-bob")
-MANAGER = replace(STRANGER, name="mia", secret="only-for-this-test-mia", manages=("ci",))
+OTHER_USER = User("bob", Role.SUBMITTER, HASHED, account="daemon", secret="only-for-this-test-bob")
+MANAGER = replace(OTHER_USER, name="mia", secret="only-for-this-test-mia", manages=("ci",))
 VIEWER = User("vera", Role.VIEWER, HASHED)
 #: The job waits while the file `slow` exists, fails while the file `broken` exists, and otherwise appends its date to the file `loaded`.
 PROGRAM = 'cd "$0"; while test -e slow; do sleep 0.1; done; test ! -e broken && echo "$1" >>loaded'
@@ -67,7 +67,7 @@ class Team:
     def _start_cluster(self, ca: Authority) -> LocalCluster:
         users = self.directory / "users"
         users.touch(0o600)
-        users.write_text("".join(f"{format_user_line(user)}\n" for user in (CI, STRANGER, MANAGER, VIEWER)))
+        users.write_text("".join(f"{format_user_line(user)}\n" for user in (CI, OTHER_USER, MANAGER, VIEWER)))
         launcher = self._stack.enter_context(fake_launcher.serving())
         properties = {
             **auth_properties(SparkAuth("only-for-this-test-daemons")),
@@ -123,7 +123,7 @@ def test_a_failed_night_needs_attention_for_days_until_a_manager_repeats_it(team
     (team.directory / "broken").unlink()
     for night in (2, 3, 4):
         team.pass_nights(night, "FINISHED")
-    expect(team.log_in(STRANGER).locator("#attention")).to_have_text("No schedule, job or host needs attention")
+    expect(team.log_in(OTHER_USER).locator("#attention")).to_have_text("No schedule, job or host needs attention")
 
     page = team.log_in(MANAGER)
     expect(page.locator("#attention li")).to_contain_text(f"scheduled for {team.date_of(1)}")
@@ -144,10 +144,10 @@ def test_missed_nights_are_partly_repeated_cancelled_and_dismissed_on_a_phone(te
     (message,) = until(lambda: team.hook.accepted)
     assert [message["run"][field][:10] for field in ("first_missed_time", "scheduled_time")] == [team.date_of(1), team.date_of(5)]
 
-    viewer, stranger = team.log_in(VIEWER), team.log_in(STRANGER)
+    viewer, other_user = team.log_in(VIEWER), team.log_in(OTHER_USER)
     expect(viewer.locator("#attention li")).to_contain_text("without a successful run: 5.")
     for action, fields in (("dismiss", {"for": team.date_of(1)}), ("cancel", {"request": "any"})):
-        assert [tab.evaluate(POST, [action, fields]) for tab in (viewer, stranger)] == [403, 404]
+        assert [tab.evaluate(POST, [action, fields]) for tab in (viewer, other_user)] == [403, 404]
 
     page = team.log_in(CI, width=390)
     page.get_by_role("region", name="Needs Attention").get_by_role("link", name="nightly").click()
