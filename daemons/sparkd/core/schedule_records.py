@@ -84,6 +84,15 @@ class Backfill:
 
 
 @dataclass(frozen=True, slots=True)
+class KnownRequest:
+    """A `sparkd schedule run` that the leader has accepted. `removed_runs` is Schedule.removed_runs at that time."""
+
+    id: str
+    options_hash: str
+    removed_runs: int
+
+
+@dataclass(frozen=True, slots=True)
 class SkippedRuns:
     """The queued runs of one request that did not start, because their dates were written. `request` is "" for an occurrence."""
 
@@ -122,7 +131,7 @@ class Schedule:
     moved_cursor_s: the cursor that a later time of day has set, which is in the future although the clocks are right.
     results: the history, which has the details of the recent runs. ledger: the outcome of each time, least recently changed first.
     forgotten_s: the newest failure that was dropped before its repair.
-    backfills: the queued runs, oldest request first. requests: the id, a hash of the options and the `removed_runs` of the newest requests.
+    backfills: the queued runs, oldest request first. requests: the newest accepted requests.
     removed_runs: the number of queued runs that were ever cancelled or skipped.
     notify: the name of the URL that receives failed and missed runs. outbox: the results that this URL has not received yet.
     unlisted_failures: the number of such results that the outbox has dropped.
@@ -153,7 +162,7 @@ class Schedule:
     writes: WriteHistory = WriteHistory()
     ledger: tuple[Span, ...] = ()
     moved_cursor_s: int | None = None
-    requests: tuple[tuple[str, str, int], ...] = ()
+    requests: tuple[KnownRequest, ...] = ()
     removed_runs: int | None = None
     unlisted_failures: int | None = None
 
@@ -161,6 +170,11 @@ class Schedule:
     def record_id(self) -> str:
         """The record id."""
         return PREFIX + self.name
+
+    @property
+    def has_moved_cursor(self) -> bool:
+        """Whether a new time of day has set the cursor, and no occurrence has advanced it since."""
+        return self.cursor_s == self.moved_cursor_s
 
     @property
     def first_deployment_s(self) -> int:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
@@ -224,26 +224,20 @@ class Schedules:
     def _require_backfill_support(self, usage: str) -> None:
         """Reject a request that a master of 0.7.0 would ignore after a failover. `usage` names the option."""
         master = self._master
-        try:
+        with _reject_unsupported_option():
             require_backfill_support(usage, master.settings, master.masters(), self._build_schedule_context().cluster.workers.values())
-        except UnsupportedOption as error:
-            raise ScheduleError(409, str(error)) from None
 
     def _require_ledger_support(self, usage: str) -> None:
         """Reject a request that a master of 0.8.0 would ignore after a failover. `usage` names the option."""
-        try:
+        with _reject_unsupported_option():
             require_master_feature(LEDGERS, usage, self._master.masters(), self._build_schedule_context().cluster.workers.values())
-        except UnsupportedOption as error:
-            raise ScheduleError(409, str(error)) from None
 
     def validate(self, requested: Schedule) -> str:
         """Reject a schedule that the leader cannot store or run now. Return a warning about the job, or ""."""
         context = self._build_schedule_context()
         cluster, settings = context.cluster, self._master.settings
-        try:
+        with _reject_unsupported_option():
             reject_if_any_master_too_old("the schedule", self._master.masters(), cluster.workers.values())
-        except UnsupportedOption as error:
-            raise ScheduleError(409, str(error)) from None
         if placeholders.FORMATS_FIELD in requested.submission:
             self._require_backfill_support(placeholders.FORMATS_USAGE)
         if placeholders.has_offset_in_hours(placeholders.submission_arguments(requested.submission)):
@@ -271,8 +265,8 @@ class Schedules:
         context = self._build_schedule_context()
         previous = self._schedule_with_latest_run_states(requested.name, context) if requested.name in context.cluster.schedules else None
         schedule = rules.build_deployed_schedule(previous, replace(requested, submission=job), context)
-        if schedule.cursor_s == schedule.moved_cursor_s and schedule.cursor_s > context.now_s + rules.MAX_CURSOR_LEAD_S:
-            self._require_ledger_support("that today's date has been handled before its new time")
+        if schedule.has_moved_cursor and schedule.cursor_s > context.now_s + rules.MAX_CURSOR_LEAD_S:
+            self._require_ledger_support("the earlier run of today's date")
         if dry_run:
             result = self._build_schedule_status(schedule, context)
         else:
@@ -307,7 +301,7 @@ class Schedules:
         """Start no further occurrences. An active run and the backfills continue."""
         context = self._build_schedule_context()
         paused = replace(self._schedule_with_latest_run_states(name, context), paused=True)
-        return await self._commit_schedule_change(rules.record_omitted_occurrences(paused, context), context)
+        return await self._commit_schedule_change(rules.record_expired_occurrences(paused, context), context)
 
     async def resume(self, name: str, by_operator: bool, rewind: bool) -> Change:
         """Continue from the current time. rules.build_resumed_schedule explains `rewind`."""
@@ -436,6 +430,14 @@ class Schedules:
             await self._commit_schedule_change(backfills.withdraw_request(schedule, request), context)
             raise ScheduleError(429 if answer.full else 409, answer.message)
         return answer.warning
+
+
+@contextlib.contextmanager
+def _reject_unsupported_option() -> Iterator[None]:
+    try:
+        yield
+    except UnsupportedOption as error:
+        raise ScheduleError(409, str(error)) from None
 
 
 def _parse_job_description(schedule: Schedule) -> DriverDescription:

@@ -12,7 +12,7 @@ from itertools import islice
 
 from ..core import codec
 from ..core.revocations import fingerprint
-from ..core.schedule_records import TIME_VARIABLE, Backfill, Result, Schedule
+from ..core.schedule_records import TIME_VARIABLE, Backfill, KnownRequest, Result, Schedule
 from ..core.values import DriverDescription
 from ..errors import ScheduleError
 from . import cron, ledger, rules, written_dates
@@ -205,15 +205,19 @@ def describe_selection_warnings(schedule: Schedule, request: Request, times: lis
 
 def is_repeated_request(schedule: Schedule, request: Request, context: Context) -> bool:
     """Return whether an earlier request had the same id. Raises ScheduleError if that request had other options."""
-    for request_id, options_hash, _ in schedule.requests:
-        if request_id == request.id and options_hash != request.options_hash:
+    known = _find_known_request(schedule, request.id)
+    if known is not None:
+        if known.options_hash != request.options_hash:
             raise _reused_request_id_error("had other times or arguments")
-        if request_id == request.id:
-            return True
+        return True
     driver = context.cluster.find_driver(rules.manual_run_driver_id(schedule, request.id, 0, context))
     if driver is not None and driver.submitted_ms < 1000 * schedule.first_deployment_s:
         raise _reused_request_id_error("belonged to a deleted schedule with this name")
     return count_runs_of_request(schedule, request.id, context) > 0
+
+
+def _find_known_request(schedule: Schedule, request_id: str) -> KnownRequest | None:
+    return next((known for known in schedule.requests if known.id == request_id), None)
 
 
 def _reused_request_id_error(difference: str) -> ScheduleError:
@@ -222,13 +226,13 @@ def _reused_request_id_error(difference: str) -> ScheduleError:
 
 def record_request(schedule: Schedule, request: Request) -> Schedule:
     """Return a schedule that recognizes a repetition of a request, even if that request has queued no run."""
-    entry = (request.id, request.options_hash, schedule.removed_runs or 0)
+    entry = KnownRequest(request.id, request.options_hash, schedule.removed_runs or 0)
     return replace(schedule, requests=(*schedule.requests, entry)[-MAX_REQUESTS:])
 
 
 def withdraw_request(schedule: Schedule, request: Request) -> Schedule:
     """Return a schedule without a request whose only run the leader has rejected, so that the client can repeat the request."""
-    requests = tuple(entry for entry in schedule.requests if entry[0] != request.id)
+    requests = tuple(entry for entry in schedule.requests if entry.id != request.id)
     return replace(cancel_queued_runs(schedule, request.id), requests=requests)
 
 
@@ -285,13 +289,14 @@ def select_times_of_repeated_request(schedule: Schedule, request: Request, conte
 def build_response(schedule: Schedule, request: Request, times: list[int], context: Context) -> Accepted:
     """Describe the runs of a request that the schedule has recorded."""
     own_times = _list_times_of_request(schedule, request.id, context)
+    known = _find_known_request(schedule, request.id)
     return Accepted(
         id=rules.manual_run_driver_id(schedule, request.id, 0, context),
         scheduled_time=cron.format_time(schedule.time_zone, own_times[0]) if own_times else None,
         request=request.id,
         count=count_runs_of_request(schedule, request.id, context),
         times=tuple(cron.format_time(schedule.time_zone, unix_s) for unix_s in times),
-        removed_runs=next((removed_runs for request_id, _, removed_runs in schedule.requests if request_id == request.id), 0),
+        removed_runs=known.removed_runs if known else 0,
     )
 
 

@@ -21,7 +21,7 @@ MAX_FUTURE_RESULTS = 20
 
 
 def record_omitted_occurrences(schedule: Schedule, until_s: int, state: str) -> Schedule:
-    """Give the occurrences after the cursor and up to a time a state without a run, and advance the cursor past them."""
+    """Record `state` for the occurrences between the cursor and `until_s`, which get no run, and advance the cursor past them."""
     try:
         first_s = cron.next_occurrence_s(schedule.cron, schedule.time_zone, schedule.cursor_s)
         last_s = cron.latest_due_occurrence_s(schedule.cron, schedule.time_zone, schedule.cursor_s, until_s)
@@ -100,16 +100,18 @@ def prune_results(schedule: Schedule) -> Schedule:
     """Return a schedule whose history has the ledger's missed ranges, and at most MAX_RESULTS entries."""
     results = _list_runs_and_missed_ranges(schedule)
     past = sorted((result for result in results if result.scheduled_s <= schedule.cursor_s), key=lambda result: result.scheduled_s)
+    occurrence_runs = [result for result in results if result.driver_id and not result.manual]
     by_priority = [
         *(result for result in results if not result.state),
-        *[result for result in results if result.driver_id and not result.manual][-1:],
+        *occurrence_runs[-1:],
         *_select_written_future_results(schedule),
         *past[-RECENT_RESULTS:],  # A backfill must not displace the recent nights.
         *results[-LAST_STARTED_RESULTS:],
         *reversed(_select_unrepaired_results(schedule, results)),
         *reversed(results[-RECENT_RESULTS:]),
     ]
-    kept = set(list(dict.fromkeys(by_priority))[:MAX_RESULTS])
+    distinct = list(dict.fromkeys(by_priority))
+    kept = set(distinct[:MAX_RESULTS])
     schedule = written_dates.record_dropped_results(schedule, (result for result in results if result not in kept))
     return replace(schedule, results=tuple(result for result in results if result in kept))
 

@@ -51,7 +51,7 @@ def move_by_date(schedule: Schedule, expression: str, zone: str, now_s: int) -> 
 
 def move_by_instant(schedule: Schedule, expression: str, zone: str, now_s: int) -> Schedule:
     """Return a schedule with another expression and zone that continues from now. The past and queued runs keep their instants."""
-    cursor_s = now_s if schedule.cursor_s == schedule.moved_cursor_s else max(schedule.cursor_s, now_s)
+    cursor_s = now_s if schedule.has_moved_cursor else max(schedule.cursor_s, now_s)
     moved = replace(schedule, cron=expression, time_zone=zone, cursor_s=cursor_s, moved_cursor_s=None)
     if cron.single_time_of_day(expression) is not None:  # Recording the spans again would keep only one outcome of each date.
         return moved
@@ -92,12 +92,16 @@ def _convert_cursor(schedule: Schedule, convert: Convert, now_s: int) -> int:
 
 
 def _split_failures(schedule: Schedule) -> list[Span]:
-    """Return the ledger with one span for each time of a failure, as far as they fit. A longer span would get the new occurrences."""
+    """Return the ledger with one span for each failed time, as far as these fit. A range would include the new occurrences."""
     spans = []
     free_spans = ledger.MAX_SPANS - len(schedule.ledger)
     for span in schedule.ledger:
-        times = list(islice(ledger.iterate_times(schedule, span), free_spans + 2)) if span.state in ledger.FAILURES else []
-        if 0 < len(times) <= free_spans + 1:
+        if span.state not in ledger.FAILURES:
+            spans.append(span)
+            continue
+        max_times = free_spans + 1  # The span itself is replaced.
+        times = list(islice(ledger.iterate_times(schedule, span), max_times + 1))
+        if len(times) <= max_times:
             spans += [Span(unix_s, unix_s, span.state) for unix_s in times]
             free_spans -= len(times) - 1
         else:

@@ -16,6 +16,7 @@ from ...core.states import DriverState
 from ...core.submitter import parse_submitter_name
 from ...schedules import backfills, cron, ledger
 from ...schedules.ledger import MISSED
+from ...schedules.notifications import MISSED_CAUSE
 from ...schedules.status import Run, Status
 from .. import search, views
 from . import formatting as ui_format
@@ -83,7 +84,7 @@ def matches_search_and_filters(cluster: Cluster, status: Status, wanted: str, fi
 def find_run_failure_cause(cluster: Cluster, run: Run, causes: FailureCauses | None) -> Cause:
     """Return why a run did not succeed. Without `causes`, the result has no exception."""
     if run.state == MISSED:
-        return Cause("No run started in time, for example because the previous run was still active or there was no leader.")
+        return Cause(MISSED_CAUSE)
     if run.state == ledger.UNKNOWN and not run.driver_id:
         return Cause("A run may have started without a record, for example before a restore. Check the output before you repeat it.")
     driver = cluster.find_driver(run.driver_id)
@@ -255,7 +256,7 @@ def _stable_run_request_id(schedule: Schedule, status: Status, period: str) -> s
 
     A double click, a reload and a colleague's click on the same button then send one request, which the leader runs once.
     """
-    last_request = schedule.requests[-1][0] if schedule.requests else ""
+    last_request = schedule.requests[-1].id if schedule.requests else ""
     last_driver = next((run.driver_id for run in status.runs if run.scheduled_time == period), "")
     return f"web {status.deployed_ms} {period} {last_request} {last_driver}"
 

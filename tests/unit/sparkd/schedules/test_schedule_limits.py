@@ -6,7 +6,7 @@ import pytest
 from schedule_world import JOB, time_of
 
 from sparkd.client import Refused
-from sparkd.core.schedule_records import Peak, Result, Schedule, SkippedRuns, Span, WriteHistory
+from sparkd.core.schedule_records import KnownRequest, Peak, Result, Schedule, SkippedRuns, Span, WriteHistory
 from sparkd.core.values import Policy
 from sparkd.schedules import backfills, history, ledger, limits, outbox, written_dates
 
@@ -86,7 +86,7 @@ def test_the_largest_results_and_write_history_fit_into_the_reserve():
         results=(result,) * history.MAX_RESULTS,
         writes=writes,
         ledger=(Span(time_s, time_s, ledger.DISMISSED),) * ledger.MAX_SPANS,
-        requests=((request, "f" * 8, 10**6),) * backfills.MAX_REQUESTS,
+        requests=(KnownRequest(request, "f" * 8, 10**6),) * backfills.MAX_REQUESTS,
         moved_cursor_s=time_s,
         forgotten_s=time_s,
         removed_runs=10**6,
