@@ -140,7 +140,7 @@ def draw_daily_expression(chance):
 
 def run_due_occurrence(schedule, context, state):
     """Return the schedule after its due run, and that run's date or None."""
-    schedule = rules.record_omitted_occurrences(schedule, context)
+    schedule = rules.record_expired_occurrences(schedule, context)
     due_s = rules.due_occurrence_s(schedule, context)
     if due_s is None:
         return schedule, None
