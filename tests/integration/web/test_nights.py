@@ -75,7 +75,8 @@ class Team:
             "spark.sparkd.web.usersFile": str(users),
             "spark.sparkd.worker.launcher": launcher.socket,
         }
-        shape = {"masters": 1, "workers": 1, "recovery": "filesystem", "tokens": True, "web_tls": TlsFiles(ca.file, ca.issue("web"))}
+        # Without a state store there is no lease, which could expire on a busy machine and make the master reject a click.
+        shape = {"masters": 1, "workers": 1, "recovery": "none", "tokens": True, "web_tls": TlsFiles(ca.file, ca.issue("web"))}
         environ = os.environ | self._clock.variables
         return self._stack.enter_context(LocalCluster(self.directory / "cluster", properties=properties, environ=environ, **shape))
 

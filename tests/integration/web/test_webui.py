@@ -281,6 +281,25 @@ def test_kill_button_works_without_javascript(browser: BrowserContext, loop: Loo
         tab.close()
 
 
+def test_the_result_of_a_form_is_not_refreshed(page: Page, loop: Loop) -> None:
+    harness = UiHarness()
+    harness.worker("spark84")
+    harness.submit("sleep", "60")
+    page.goto(loop.serve(FakeMaster(harness)).url)
+    page.locator("form[data-ask] input[name=id]").evaluate("(field) => { field.value = ''; field.form.submit(); }")
+    expect(page.locator("h1")).to_have_text("Invalid request")
+    # A tab that becomes visible refreshes immediately.
+    fetched = page.evaluate(
+        """() => {
+          const urls = [];
+          window.fetch = async (url) => urls.push(url);
+          document.dispatchEvent(new Event("visibilitychange"));
+          return urls;
+        }"""
+    )
+    assert fetched == []
+
+
 def test_another_site_cannot_kill(page: Page, loop: Loop) -> None:
     harness = UiHarness()
     harness.worker("spark84")

@@ -147,6 +147,7 @@ class Pages:
                 "path": request.path,
                 "query_string": request.query_string,
                 "query": request.query,
+                "is_form_response": request.method == "POST",
                 "now_ms": unix_time_ms(),
                 "settings": self.settings,
                 "title": self.settings.title,

@@ -112,6 +112,7 @@
   document.addEventListener("input", (event) => { edited ||= event.target.closest("#filters") !== null; });
 
   async function refresh() {
+    if ("formResponse" in body.dataset) return; // A form's address accepts only POST, so its error page would replace the form's result.
     if (fetching) { again = true; return; }
     fetching = true;
     try {
