@@ -11,7 +11,7 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
 
 #: These inventory variables are empty, so spark-env.sh omits them. A test passes addresses, ports and sizes as flags.
 EMPTY_VARIABLES = (

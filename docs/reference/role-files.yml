@@ -28,27 +28,27 @@ spark:
     task: configure.yml
     from:
       - templates/spark-env.sh.j2
-      - plugins/module_utils/install/settings/spark_config.py:daemon_properties
-      - plugins/module_utils/install/settings/spark_config.py:spark_env_sections
+      - plugins/plugin_utils/install/settings/spark_config.py:daemon_properties
+      - plugins/plugin_utils/install/settings/spark_config.py:spark_env_sections
   - paths: [/etc/spark/spark-env-secrets.sh, /etc/spark/daemon-secrets.opts]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_spark_env_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:_spark_env_entries]
   - paths: [/etc/spark/spark-defaults.conf]
     task: configure.yml
-    from: [templates/spark-defaults.conf.j2, plugins/module_utils/install/settings/spark_config.py:application_defaults]
+    from: [templates/spark-defaults.conf.j2, plugins/plugin_utils/install/settings/spark_config.py:application_defaults]
   - paths: [/etc/spark/portable-defaults.conf]
     task: configure.yml
     from: [templates/portable-defaults.conf.j2, daemons/sparkd/config/portability.py:select_portable_defaults]
   - paths: [/etc/spark/worker-capacities.json]
     task: configure.yml
-    from: [plugins/module_utils/preflight/auto_size.py:compute_sizes]
+    from: [plugins/plugin_utils/preflight/auto_size.py:compute_sizes]
   - paths: [/etc/spark/.cluster-defaults.json]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_defaults_version_file_entry]
+    from: [plugins/plugin_utils/install/spark_files.py:_defaults_version_file_entry]
   - paths: [/etc/spark/java-opts]
     note: "Options for all of Spark's JVMs."
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_configuration_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:_configuration_entries]
   - paths: [/etc/spark/workers, /etc/spark/slaves]
     task: configure.yml
     from: [templates/workers.j2]
@@ -58,22 +58,22 @@ spark:
   - paths: [/etc/spark/NAME, /etc/spark/.extra-files, /etc/spark/without-secrets/]
     note: "The files of `spark_conf_files`, their list, and copies without secrets."
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_configuration_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:_configuration_entries]
   - paths: [/etc/spark/operator.token]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_operator_token_entry]
+    from: [plugins/plugin_utils/install/spark_files.py:_operator_token_entry]
   - paths: [/etc/spark/users/, /var/lib/spark-users/]
     task: configure.yml
-    from: [plugins/module_utils/install/access/user_files.py:module_arguments_with_users, plugins/modules/spark_users.py]
+    from: [plugins/plugin_utils/install/access/user_files.py:module_arguments_with_users, plugins/modules/spark_users.py]
   - paths: [/etc/spark/.DAEMON-defaults]
     task: configure.yml
-    from: [plugins/module_utils/install/settings/daemon_defaults.py:settings_digest_files]
+    from: [plugins/plugin_utils/install/settings/daemon_defaults.py:settings_digest_files]
   - paths: [/etc/spark/connectors.lock]
     task: configure.yml
     from: [plugins/module_utils/install/settings/connectors.py:format_lock]
   - paths: [/etc/profile.d/spark-ha.sh]
     task: configure.yml
-    from: [templates/profile.sh.j2, plugins/module_utils/install/settings/spark_config.py:login_environment]
+    from: [templates/profile.sh.j2, plugins/plugin_utils/install/settings/spark_config.py:login_environment]
   - paths: [/etc/sudoers.d/spark-ha]
     task: configure.yml
     from: [templates/sudoers.j2]
@@ -82,19 +82,19 @@ spark:
     from: [templates/needrestart.conf.j2]
   - paths: [/etc/tmpfiles.d/spark-ha.conf]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_logging_and_workers_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:_logging_and_workers_entries]
   - paths: [/opt/spark/spark-VERSION/]
     task: main.yml
     from: [plugins/module_utils/install/downloads/spark_layout.py:repack_distribution]
   - paths: [/opt/spark/current]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:build_file_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:build_file_entries]
   - paths: [/opt/spark/current/extra-jars/]
     note: "With the Apache daemons, the directory also contains sparkd-writes.jar."
     task: configure.yml
     from:
       - plugins/module_utils/install/spark_extras.py:plan_jar_changes
-      - plugins/module_utils/install/spark_files.py:_connector_file_entries
+      - plugins/plugin_utils/install/spark_files.py:_connector_file_entries
   - paths: [/opt/spark/current/sbin/spark-service.sh, /opt/spark/current/sbin/spark-command.sh]
     note: "Scripts such as start-master.sh are links to these files."
     task: configure.yml
@@ -113,21 +113,21 @@ spark:
     from: [plugins/modules/table_catalog.py]
   - paths: [/var/lib/spark-ha/submit-users]
     task: main.yml
-    from: [plugins/module_utils/install/access/secure_accounts.py]
+    from: [plugins/plugin_utils/install/access/secure_accounts.py]
   - paths: [/opt/spark-ha/disks.json, /opt/spark-ha/prepare-disks.py]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_disk_setup_script_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:_disk_setup_script_entries]
   - paths: [/opt/spark-ha/packages/]
     task: packages.yml
     from: [plugins/action/python_packages.py]
   - paths: [/var/lib/spark/, /var/log/spark/]
     task: configure.yml
-    from: [plugins/module_utils/install/spark_files.py:_directory_entries]
+    from: [plugins/plugin_utils/install/spark_files.py:_directory_entries]
 
 scala:
   - paths: [/opt/scala/current]
     task: main.yml
-    from: [plugins/module_utils/install/software/scala.py, templates/scala/scala.sh.j2]
+    from: [plugins/plugin_utils/install/software/scala.py, templates/scala/scala.sh.j2]
 
 sparkd:
   - paths: [/opt/sparkd/current, /usr/local/bin/sparkd]
@@ -140,7 +140,7 @@ sparkd:
 certificates:
   - paths: [/etc/spark-ha/tls/, /etc/spark-ha/ca/, /etc/spark-ha/access/]
     task: install.yml
-    from: [plugins/action/host_certificates.py, plugins/module_utils/certificates/layout.py]
+    from: [plugins/action/host_certificates.py, plugins/plugin_utils/certificates/layout.py]
 
 ssh_trust:
   - paths: [~spark/.ssh/id_TYPE]
@@ -297,7 +297,7 @@ preflight:
 lock:
   - paths: [/var/lib/spark-ha.lock]
     task: main.yml
-    from: [plugins/module_utils/lock/commands.py]
+    from: [plugins/plugin_utils/lock/commands.py]
 
 takeover:
   - paths: [/var/lib/spark-ha/]

@@ -1,5 +1,5 @@
 ---
-# Runs one failure test (drill). plugins/module_utils/drills/definitions.py defines its fault, its steps and its pass thresholds.
+# Runs one failure test (drill). plugins/plugin_utils/drills/definitions.py defines its fault, its steps and its pass thresholds.
 
 - name: The leading master is killed
   import_playbook: engine/run.yml

@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import survey
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import survey
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

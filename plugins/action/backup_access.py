@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.access import (
     extract_revocations_and_logins,
     is_open_cluster_backup,
 )

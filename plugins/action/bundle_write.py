@@ -11,20 +11,21 @@ from ansible.plugins.action import ActionBase
 from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven, python_lock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, TreeError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
+from ansible_collections.spark_ha.standalone.plugins.modules.spark_artifact import prepare_spark_archives
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import require_writable_directory
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import DOWNLOAD_TIMEOUT_S, HostVariables
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven, python_lock
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads.bundle_writer import (
     CONTROLLER_PYTHONS,
     BundleWriter,
     parse_platforms,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, TreeError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala import Scala
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
-from ansible_collections.spark_ha.standalone.plugins.modules.spark_artifact import prepare_spark_archives
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import require_writable_directory
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import DOWNLOAD_TIMEOUT_S, HostVariables
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software.scala import Scala
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import KNOWN_GROUPS
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 

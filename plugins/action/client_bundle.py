@@ -17,23 +17,24 @@ from ansible.utils.display import Display
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import host_endpoint
 from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import find_master_with_current_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import names, pem, plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, credentials, pythons, routes, settings, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_registry, web_logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import new_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import format_problems
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import files as config_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import COPIED_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.processes.launching import python_site
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import names, pem, plan
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import access, credentials, pythons, routes, settings, tokens
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_registry, web_logins
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.inventory_reader import InventoryReader
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import new_defaults
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import format_problems
 
 TEMPLATES = ("README.md", "env.sh", "log4j2.properties", "spark-defaults.conf")
 PROXY_UNIT = "sparkd-proxy.service"

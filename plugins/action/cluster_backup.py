@@ -9,8 +9,10 @@ from typing import Any, ClassVar
 from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.parsing.vault import is_encrypted
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import select_secrets_for_backup
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import replace_control_characters
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import format_summary
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.access import select_secrets_for_backup
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.file import (
     LIMIT,
     Backup,
     BackupError,
@@ -19,8 +21,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file im
     is_default_file_name,
     parse_and_verify_backup,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import replace_control_characters
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import format_summary
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 

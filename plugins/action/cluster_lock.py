@@ -20,10 +20,10 @@ from typing import Any
 from ansible import context
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.rules import Holder
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import strip_connection_closed_notice
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock import processes, watcher
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.rules import Holder
 
 MIN_EXPIRY_S = 10
 

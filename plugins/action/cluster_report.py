@@ -14,22 +14,22 @@ from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.utils.color import stringc
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import condense_ssh_output
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import reachability
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import KNOWN_GROUPS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_probe_result
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import (
     NO_PYTHON,
     Cluster,
     Host,
     evaluate_health,
     lacks_python,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security import PROTECTIONS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import condense_ssh_output
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_probe_result
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.security import PROTECTIONS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.text import render_report
 
 PAUSE_S = 2.0
 

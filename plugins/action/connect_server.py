@@ -6,11 +6,12 @@ import shlex
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, scratch, settings
+from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import add_redaction_pattern
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.connect import scratch
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 

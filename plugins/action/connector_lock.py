@@ -6,11 +6,11 @@ import base64
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import maven
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
 
 
 class ActionModule(HostAction):

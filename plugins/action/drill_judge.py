@@ -14,21 +14,21 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import evaluate_drill, measured_threshold_inputs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import parse_expectations
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse_recording
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build_report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.checks import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import DRILLS_AND_SOAK, SOAK
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import convert_to_observer_clock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, effective_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import controller, soak
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import evaluate_drill, measured_threshold_inputs
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evidence import parse_expectations
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS, drill_thresholds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import APACHE
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.recording import parse_recording
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import summaries
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import text as report_text
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.document import build_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak.checks import Capacity
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak.fault_sequence import DRILLS_AND_SOAK, SOAK
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.calls import convert_to_observer_clock
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.thresholds import BoundsError, effective_thresholds
 
 
 class ActionModule(DocumentedAction):

@@ -11,19 +11,22 @@ from typing import Any, ClassVar
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DEFAULTS, DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import SPARKD
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import controller, soak
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DEFAULTS, DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import SPARKD
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.plan import (
     Request,
     build_plan,
     describe_planned_actions,
     require_confirmation,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build_report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import summaries
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.document import build_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak.fault_sequence import (
     DRILLS_AND_SOAK,
     SOAK,
     format_schedule_lines,
@@ -31,10 +34,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fa
     parse_minutes_and_seed,
     summarize_cluster_topology,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, parse_threshold_overrides
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.thresholds import BoundsError, parse_threshold_overrides
 
 #: The valid range of drill_undo_after_s, the seconds after which a timer on the host rolls back a fault. The minimum keeps the timer from
 #: firing during a normal drill. The maximum is one day.

@@ -11,11 +11,11 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.controller import TURNS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import Turn
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import soak
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.controller import TURNS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak.fault_sequence import Turn
 
 
 class ActionModule(DocumentedAction):

@@ -17,7 +17,8 @@ from typing import Any
 from ansible import constants, context
 from ansible.errors import AnsibleConnectionFailure
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.calls import (
     Setting,
     StepError,
     build_module_call,
@@ -28,7 +29,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.c
     should_abort_drill,
     step_failure_reason,
 )
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 PROJECT = Path(__file__).resolve().parent.parent.parent
 #: The timeout for a nested run of site.yml, in seconds.

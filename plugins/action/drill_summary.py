@@ -9,12 +9,12 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import index_page, junit, summaries
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import to_single_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import controller
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import index_page, junit, summaries
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import text as report_text
 
 
 class ActionModule(DocumentedAction):

@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_peers
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, layout, names, plan, provided
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import authority, layout, names, plan, provided
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 

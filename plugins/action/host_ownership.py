@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ForeignRequest
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import VACATED, HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.requirements import host_requirements
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_probe_result, inventory_validation_result
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import shlex
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import java, runtimes
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import java, runtimes
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 
 

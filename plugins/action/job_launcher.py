@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import launcher
 
 ABSENT = {"state": "absent"}
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import posixpath
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import timers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import HEARTBEAT_TIMER, Timer, host_timers
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import timers
 
 
 class ActionModule(HostAction):

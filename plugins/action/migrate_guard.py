@@ -5,9 +5,9 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migrate_rules import find_work_at_risk, migration_blocked_error
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.migrate_rules import find_work_at_risk, migration_blocked_error
 
 PAUSE_S = 1.0
 #: The interval, in seconds, at which an unchanged progress message is printed again.

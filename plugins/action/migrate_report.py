@@ -8,12 +8,12 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_poll_history
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migrate_rules import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.migrate_rules import (
     format_migration_summary,
     measure_longest_leader_gap,
 )
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 
 class ActionModule(DocumentedAction):

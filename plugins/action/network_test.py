@@ -10,11 +10,11 @@ from ansible.errors import AnsibleActionFail
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import peers_with_variables
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import network, network_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.requirements import host_requirements
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
     host_probe_result,
     inventory_validation_result,

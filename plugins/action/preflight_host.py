@@ -17,17 +17,17 @@ from typing import Any, cast
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.reachability import is_worker_only_host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import SystemSurvey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments, Requirements
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import condense_ssh_output
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import system
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.reachability import is_worker_only_host
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.requirements import (
     build_host_probe_arguments,
     host_requirements,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import SystemSurvey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments, Requirements
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import condense_ssh_output
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import HostResult
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import inventory_validation_result
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import DISCOVERED, Provisioner
 

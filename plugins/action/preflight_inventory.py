@@ -2,7 +2,7 @@
 
 The validation runs in an action plugin because it needs the defaults of all roles, which no play has loaded yet. Facts are not
 available at this point either.
-The rules are in module_utils/preflight/rules.py.
+The rules are in plugin_utils/preflight/rules.py.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import MANIFEST
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import requirements, tags
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import InventoryResult
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import controller
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.inventory_reader import InventoryReader
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import requirements, tags
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules as preflight_rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import InventoryResult
 
 display = Display()
 

@@ -6,10 +6,10 @@ from typing import Any
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications as preflight_applications
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import applications as preflight_applications
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import probe_results_by_host
 
 display = Display()

@@ -9,13 +9,13 @@ from typing import Any, cast
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import SizesResult
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest, ClusterPlan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.requirements import host_requirements
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
     excluded_master_facts,
     latest_inventory_validation,

@@ -1,4 +1,4 @@
-"""Evaluate the probes of all hosts and report every problem in one message. The checks are in module_utils/preflight/host_rules.py."""
+"""Evaluate the probes of all hosts and report every problem in one message. The checks are in plugin_utils/preflight/host_rules.py."""
 
 from __future__ import annotations
 
@@ -8,22 +8,17 @@ from typing import Any
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import changes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
-    host_rules,
-    layout,
-    reachability,
-    system,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import host_requirements, settings_digests_by_host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import __version__
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.deployment import changes
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.layout_hosts import collect_layout_hosts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import host_rules, layout, reachability, system
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import measured as preflight_measured
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.requirements import host_requirements, settings_digests_by_host
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import HostResult, ProbesByHost
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
     excluded_master_facts,
     inventory_validation_result,

@@ -7,11 +7,12 @@ import shlex
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import LINK, RETIRED, VARIABLE, ExtraPython
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import PREFIX, Probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 
 #: Fails unless the interpreter has the version in its argument, and the modules that PySpark and the environments need.

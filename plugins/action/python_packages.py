@@ -9,7 +9,6 @@ from pathlib import Path
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import application_name
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS, Target, TreeError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, python_packages
@@ -17,6 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.softwa
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
 
 
 class ActionModule(HostAction):

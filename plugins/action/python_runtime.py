@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 from ansible.errors import AnsibleConnectionFailure
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import ROOT
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software.survey import ROOT
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import DISCOVERED, Provisioner
 
 

@@ -13,8 +13,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
     strip_url_secrets,
     url_file_name,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala import Scala
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software.scala import Scala
 
 
 class ActionModule(HostAction):

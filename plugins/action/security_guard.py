@@ -7,11 +7,11 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, format_problems
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import EXPIRY_FILE
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import Problem, format_problems
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status import security
 
 #: This script succeeds if the host has a Spark service of this project, but not the certificate of a secure cluster.
 OPEN_HOST_SCRIPT = f"""

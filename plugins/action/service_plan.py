@@ -1,4 +1,4 @@
-"""Plan an operation on one service for all hosts of the play. The rules are in module_utils/services/plan.py."""
+"""Plan an operation on one service for all hosts of the play. The rules are in plugin_utils/services/plan.py."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from dataclasses import asdict
 from typing import Any, ClassVar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.pages import join_endpoint, split_endpoint
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.probes import to_service_member
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services import plan
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.probes import to_service_member
 
 #: Wildcard and loopback addresses. Other hosts cannot connect to these, so the server's cluster_address is used in their place.
 LOCAL_ADDRESSES = ("", "0.0.0.0", "::", "::1", "localhost", "127.0.0.1")  # noqa: S104 - nothing is bound here

@@ -12,9 +12,9 @@ from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import describe_restart_effect
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import describe_pending_steps
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.watcher import confirm_lock_is_held
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.plan import describe_pending_steps
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

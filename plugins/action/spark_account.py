@@ -6,10 +6,11 @@ from dataclasses import replace
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import account_ids, secure_accounts, web_logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import account_ids
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction, StepFailedError
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import secure_accounts, web_logins
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_security
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts, preflight_verdict_result
 
 #: sparkd's worker queries systemd as an unprivileged user, which requires dbus.

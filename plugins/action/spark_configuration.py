@@ -15,17 +15,18 @@ from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import maven
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, daemon_defaults, spark_security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_files import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_files
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import daemon_defaults, spark_security
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.spark_files import (
     build_file_entries,
     exposed_job_files_warning,
     unreadable_secrets_warning,
 )
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import prepare_upload_directory
 

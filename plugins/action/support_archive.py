@@ -19,11 +19,11 @@ from ansible.release import __version__ as ansible_version
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import find_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import __version__
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, lacks_python
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import Masker
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import Sources, collect_scalar_values
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import NO_PYTHON, lacks_python
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.text import render_report
 
 #: The prefixes of the inventory variables whose values can reach a host's configuration or logs.
 PREFIXES = ("spark", "zookeeper_", "certificates_", "java_", "python_", "scala_", "ssh_trust_", "ansible_password", "ansible_become_pass")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_changes, user_files
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_changes, user_files
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts, preflight_verdict_result
 
 

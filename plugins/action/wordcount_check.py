@@ -8,9 +8,9 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import format_table
-from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import most_frequent_words, validate_spark_result
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.text_table import format_table
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.wordcount import most_frequent_words, validate_spark_result
 
 
 class ActionModule(DocumentedAction):

@@ -8,7 +8,7 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.drain_rules import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.drain_rules import (
     describe_remaining_work,
     describe_unapplied_drain_request,
     has_only_supervised_work,

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import host_state
 
 
 class ActionModule(HostAction):

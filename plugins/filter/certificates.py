@@ -26,7 +26,7 @@ def select_certificate_authorities(
     The error is returned instead of raised, because the calling task has no_log, which would hide the message.
     """
     # Ansible loads every filter file in every run. Only a secure cluster needs to spend the time for these imports.
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import pem, selection
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import pem, selection
 
     hosts = [
         selection.Host(

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import replace_keys_with_variables
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import require_writable_directory
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.key_values import replace_keys_with_variables
 
 
 class FilterModule:

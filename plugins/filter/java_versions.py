@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms import select_platform
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software.platforms import select_platform
 
 
 def compatible_java_versions(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import restore_rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import restore_rules
 
 
 class FilterModule:

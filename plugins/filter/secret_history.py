@@ -8,8 +8,8 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import LENGTH_BYTES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secret_rotation
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_history import Deployed, Secrets, fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access.secret_history import Deployed, Secrets, fingerprint
 
 
 def current_secrets(deployed: Mapping[str, Any], given: Mapping[str, str], rotate: Sequence[str]) -> dict[str, Any]:

@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan, probes, removed_masters
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services import plan, probes, removed_masters
 
 
 def _probed_units_by_host(hosts: Sequence[str], hostvars: Mapping[str, Any], variable: str = "__service_survey") -> dict[str, Any]:

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import host_endpoint, is_address_unresolved
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import select_groups_for_name_lookups
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.model import MASTER, WORKER, ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.network_facts import select_groups_for_name_lookups
 
 #: Maps each group to the variable with its service's port. The status probe connects to this port to test a peer's resolved address.
 PORT_VARIABLES = {MASTER: "spark_master_webui_port", WORKER: "spark_worker_webui_port", ZOOKEEPER: "zookeeper_client_port"}

@@ -6,8 +6,8 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import reuse_or_issue_token
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.http.security import auth
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client.tokens import reuse_or_issue_token
 
 
 def metrics_tokens(secrets: Mapping[str, str], current: str, revocations: Sequence[Mapping[str, Any]]) -> dict[str, str]:

@@ -7,8 +7,8 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import SERVICES, STOP_ORDER, Service
+from ..module_utils import service_definitions
+from ..module_utils.service_definitions import SERVICES, STOP_ORDER, Service
 
 DOCUMENTATION = r"""
 name: catalogue
@@ -84,7 +84,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
 def _ports_for_connection_test(groups: Collection[str], get: service_definitions.Get) -> dict[str, Any]:
     # Most plays never need this import, and every task loads this lookup again.
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
+    from ..plugin_utils.preflight import network_ports
 
     return dict(network_ports.required_ports_for_status(groups, get))
 

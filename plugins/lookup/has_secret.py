@@ -6,8 +6,8 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import wrap_vault_values
+from ..module_utils.install.settings.secret_keys import is_secret
+from ..plugin_utils.origins import wrap_vault_values
 
 DOCUMENTATION = r"""
 name: has_secret

@@ -9,8 +9,8 @@ from ansible import context, release
 from ansible.errors import AnsibleError, AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils import ansible_version
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import ROOT
+from ..plugin_utils import ansible_version
+from ..plugin_utils.commands import ROOT
 
 DOCUMENTATION = r"""
 name: required_hosts
@@ -59,7 +59,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         if problem:
             raise AnsibleLookupError(problem)
         # An old Ansible may run on a Python that cannot import the preflight rules, so they are imported after the check.
-        from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
+        from ..plugin_utils.preflight.model import KNOWN_GROUPS
 
         self.set_options(direct=kwargs)
         wanted = terms or KNOWN_GROUPS
@@ -77,9 +77,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
 
 def _no_hosts_error(wanted: list[str] | tuple[str, ...], groups: dict[str, list[str]]) -> str:
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import check_misspelled_groups
+    from ..module_utils.formatting import format_name_list
+    from ..plugin_utils.preflight.model import Inventory
+    from ..plugin_utils.preflight.rules import check_misspelled_groups
 
     inventory = Inventory(groups=groups, values={}, given={}, specs={}, lines={})
     hints = "".join(f" Found the {problem.variable}: {problem.fix.partition('?')[0]}?" for problem in check_misspelled_groups(inventory))

@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render_template_file
+from ..plugin_utils.templates import render_template_file
 
 DOCUMENTATION = r"""
 name: template

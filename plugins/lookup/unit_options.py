@@ -6,8 +6,8 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import systemd_unit_properties
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostVariables
+from ..plugin_utils.host_action import HostVariables
+from ..plugin_utils.install.settings.spark_config import systemd_unit_properties
 
 DOCUMENTATION = r"""
 name: unit_options

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import LISTEN, PROC, Socket, parse_tcp_table
+from .probes.proc import LISTEN, PROC, Socket, parse_tcp_table
 
 #: The maximum number of bytes read from one file of a process.
 TEXT_LIMIT = 4 * 1024 * 1024

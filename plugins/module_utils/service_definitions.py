@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
+from .option_values import as_bool, as_int
 
 #: Returns the value of one of a host's variables.
 Get = Callable[[str], Any]

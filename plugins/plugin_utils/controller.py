@@ -13,8 +13,8 @@ from typing import Any
 from packaging.requirements import Requirement
 from packaging.version import Version
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import CACHE_FIX
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
+from ..module_utils.install.downloads.artifacts import CACHE_FIX
+from .preflight.model import Inventory, Problem
 
 #: scripts/generate writes this file from pyproject.toml.
 REQUIREMENTS = Path(__file__).resolve().parents[2] / "requirements.txt"

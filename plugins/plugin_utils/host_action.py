@@ -14,17 +14,12 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 from ansible.template import Templar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
-    ArtifactError,
-    redact_url_credentials,
-    split_url_credentials,
-    strip_url_secrets,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import wrap_vault_values
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, prepare_upload_directory
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render_template_file
+from ..module_utils.install.downloads.artifacts import ArtifactError, redact_url_credentials, split_url_credentials, strip_url_secrets
+from .install.software import host_state
+from .origins import wrap_vault_values
+from .probe_results import host_facts
+from .provision import Provisioner, prepare_upload_directory
+from .templates import render_template_file
 
 #: The name of the fact that lists the files that earlier tasks would have changed in check mode. It is used to predict service restarts.
 FORECAST = "spark_ha_forecast"

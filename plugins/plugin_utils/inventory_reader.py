@@ -15,15 +15,15 @@ from ansible.errors import AnsibleError
 from ansible.parsing.vault import EncryptedString
 from ansible.template import Templar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import spark_layout
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, find_secrets
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import lines as preflight_lines
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import literals as preflight_literals
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.template_cache import TemplateCache
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils import origins
+from ..module_utils import option_values
+from ..module_utils.install.downloads import spark_layout
+from ..module_utils.install.settings import property_text
+from ..module_utils.install.settings.secret_keys import Secret, find_secrets
+from . import origins
+from .preflight import lines as preflight_lines
+from .preflight import literals as preflight_literals
+from .preflight import model as preflight_model
+from .preflight.template_cache import TemplateCache
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 

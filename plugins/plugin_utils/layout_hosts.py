@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import peers_with_variables
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.layout import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
+from ..filter.cluster_peers import peers_with_variables
+from ..module_utils.preflight.schema.request import NeedsByHost
+from .preflight.layout import Host
+from .preflight.schema.results import ProbesByHost
 
 
 def collect_layout_hosts(task_vars: Mapping[str, Any], needs: NeedsByHost, probed: ProbesByHost) -> Iterator[Host]:

@@ -19,7 +19,7 @@ from ansible.errors import AnsibleError
 from ansible.parsing.vault import EncryptedString
 from jinja2 import Environment, TemplateSyntaxError, nodes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_common_non_secret_value
+from ..module_utils.install.settings.secret_keys import Secret, is_common_non_secret_value
 
 _JINJA = Environment(extensions=["jinja2.ext.do", "jinja2.ext.loopcontrols"])  # noqa: S701 - Nothing is rendered.
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)

@@ -7,8 +7,8 @@ from typing import Any
 
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import HostFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, InventoryResult, VerdictResult
+from ..module_utils.preflight.schema.facts import HostFacts
+from .preflight.schema.results import HostResult, InventoryResult, VerdictResult
 
 
 def host_probe_result(variables: Mapping[str, Any]) -> HostResult:

@@ -14,19 +14,15 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import (
-    platforms,
-    python_builds,
-    python_relocation,
-    runtimes,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import survey as surveys
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import Plan, Request
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import Survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import strip_connection_closed_notice
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_probe_result, preflight_verdict_result
+from ..module_utils.install.downloads import artifacts
+from ..module_utils.install.software import python_builds, python_relocation
+from ..module_utils.topology.ssh_files import strip_connection_closed_notice
+from .commands import make_commands_runnable
+from .install.software import platforms, runtimes
+from .install.software import survey as surveys
+from .install.software.runtimes import Plan, Request
+from .install.software.survey import Survey
+from .probe_results import host_probe_result, preflight_verdict_result
 
 #: The default maximum age of apt's package lists, in seconds.
 CACHE_VALID_S = 86400

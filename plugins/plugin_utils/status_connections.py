@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_report, network_status
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Nodes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection, FirewallFixBuilder
+from ..module_utils.sparkd.shared.network_rules import FailedConnection, FirewallFixBuilder
+from .preflight import network_report, network_status
+from .preflight.network import Link, Nodes
 
 
 @dataclass(frozen=True)

@@ -22,7 +22,7 @@ from sparkd.up import LocalCluster, UpError
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "collections"))
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import wordcount  # noqa: E402
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import wordcount  # noqa: E402
 
 EXAMPLE = ROOT / "examples/wordcount"
 TEXT = EXAMPLE / "declaration_of_independence.txt"

@@ -14,9 +14,10 @@ from data_servers import spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.action.bundle_write import Contents
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads.bundle_writer import BundleWriter
 
 #: The class and the dependencies of each module in version 1. Spark has the classes Guava and Json.
 MODULES = {

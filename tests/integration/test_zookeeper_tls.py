@@ -21,8 +21,8 @@ from ensemble import START_TIMEOUT_S, Ensemble, Server, connect
 from inventories import PLAIN
 from zookeeper_release import VERSION, fetch_release_jars
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, layout, names, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_properties
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import authority, layout, names, plan
 from latchkeeper import zk
 from probes import fourletter
 

@@ -10,7 +10,7 @@ from kazoo.security import make_digest_acl
 from spark_programs import home_of
 from spark_runtimes import jdk_program
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.zookeeper_release import has_security_fixes
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.zookeeper_release import has_security_fixes
 from probes import fourletter
 
 #: The small snapCount makes the servers write snapshots as well as logs. The long timeouts suit a busy machine.

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from playing import ROOT, run
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, names, pem
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import authority, names, pem
 
 SPARK_SECRET = "b0a5c1d2e3f4a5b6"
 

@@ -18,7 +18,7 @@ class ActionModule(ActionBase):
 #: The samples describe no directories, so this plugin runs the real action without the checks for them.
 VERDICT = """
 from ansible_collections.spark_ha.standalone.plugins.action import preflight_verdict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import paths
 
 paths.check_probed_paths = lambda needs, measured: []
 ActionModule = preflight_verdict.ActionModule

@@ -12,7 +12,7 @@ from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from unreachable import failing_ssh
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import access, file
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import access, file
 from sparkd import cli
 from sparkd.coordination import backup
 from sparkd.coordination.batch import RecordIndex

@@ -21,10 +21,11 @@ from login_server import HEADER, SECRET, Server, files_with_the_password
 from project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, bundle_writer, wheels
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, wheels
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, Bundle
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import bundle_writer
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads.bundle_writer import BundleWriter
 
 PLATFORM = f"{sys.version_info.major}.{sys.version_info.minor}-{platform.machine()}"
 ZOOKEEPER = "/zookeeper/zookeeper-3.9.7/apache-zookeeper-3.9.7-bin.tar.gz"

@@ -19,11 +19,11 @@ import pytest
 from login_server import SECRET, Server, files_with_the_password
 from playing import run
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.pages import SUMMARY_PATH
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads.bundle_writer import BundleWriter
 
 TARGET = Target(f"{sys.version_info.major}.{sys.version_info.minor}", platform.machine())
 PLAY = """

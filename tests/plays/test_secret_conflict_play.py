@@ -14,8 +14,8 @@ from preflight_samples import sample_facts
 from preflight_stubs import STUB, VERDICT
 from unreachable import failing_ssh
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import authority
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="root must own the secrets")
 

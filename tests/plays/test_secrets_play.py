@@ -13,7 +13,7 @@ import yaml
 from playing import run
 from preflight_samples import sample_facts
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
 from sparkd.coordination import backup, records
 from sparkd.core.codec import encode
 from sparkd.core.revocations import Revocation

@@ -11,7 +11,7 @@ import pytest
 from client_bundles import deploy
 from playing import ROOT, run
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_history import fingerprint
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access.secret_history import fingerprint
 from sparkd.config.values import parse_token_key
 from sparkd.coordination import backup
 from sparkd.http.security.auth import verify_token

@@ -20,7 +20,7 @@ from playing import ROOT, run
 from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import launcher
 from latchkeeper import __main__ as latchkeeper
 from sparkd import cli, fence
 from sparkd.commands import daemons as daemon_commands

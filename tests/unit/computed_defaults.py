@@ -8,8 +8,8 @@ from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size
 from sparkd.config.portability import select_portable_defaults
 
 HOSTS = ("spark82", "spark83", "spark84")

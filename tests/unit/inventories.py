@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
 
 
 def load(path: Path) -> dict[str, Any]:

@@ -7,8 +7,8 @@ from typing import Any
 import bcrypt
 from inventories import inventory
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import Problem
 
 SECURE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": True}
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster
 
 GROUPS = {
     "a": frozenset({"zookeeper", "spark_masters"}),

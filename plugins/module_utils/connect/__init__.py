@@ -1,1 +1,1 @@
-"""Spark Connect servers: their settings, and the readiness check."""
+"""The readiness check of Spark Connect servers, and the settings that modules read."""

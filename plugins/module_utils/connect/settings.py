@@ -6,17 +6,13 @@ import hmac
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults, recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import (
-    EXTENSIONS,
-    add_connector_properties,
-    conditional_write_properties,
-)
+from ..install.settings import connectors, job_defaults, recommended
+from ..install.settings.computed_sizes import computed_sizes
+from ..install.settings.property_text import flatten_properties
+from ..sparkd.config import adaptive_defaults
+from ..sparkd.core import sizes
+from ..sparkd.shared import native_engine
+from ..sparkd.shared.connectors import EXTENSIONS, add_connector_properties, conditional_write_properties
 
 Variables = Mapping[str, Any]
 

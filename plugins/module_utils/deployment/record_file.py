@@ -10,9 +10,9 @@ import json
 import os
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, Record, parse_sparkd_release
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty
+from .. import atomic_files
+from ..untrusted_files import read_text_or_empty
+from .records import HostDeployment, Record, parse_sparkd_release
 
 FILE = "opt/spark-ha/deployment.json"
 SPARKD_COMMAND = "usr/local/bin/sparkd"

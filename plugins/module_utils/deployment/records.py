@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 from typing import TypedDict
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import parse_version
+from ..sparkd.shared.versions import parse_version
 
 
 class Record(TypedDict):

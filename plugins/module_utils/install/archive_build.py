@@ -21,8 +21,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive
+from .. import atomic_files, untrusted_files
+from ..sparkd.shared import class_archive
 
 TIMEOUT_S = 900
 _LIST_LIMIT = 32 * 1024 * 1024

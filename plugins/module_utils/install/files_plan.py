@@ -20,22 +20,11 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.shared_directories import (
-    SharedDirectory,
-    SharedDirectoryError,
-    ensure_shared_directory,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import HEADER, Record
-from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_system_directory
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import (
-    LIMIT,
-    UntrustedError,
-    open_directory,
-    open_without_following_links,
-    remove_path,
-    require_root_owned_symlink,
-)
+from .. import atomic_files
+from ..ownership.record import HEADER, Record
+from ..system_directories import is_system_directory
+from ..untrusted_files import LIMIT, UntrustedError, open_directory, open_without_following_links, remove_path, require_root_owned_symlink
+from .shared_directories import SharedDirectory, SharedDirectoryError, ensure_shared_directory
 
 _ACL = "system.posix_acl_access"
 

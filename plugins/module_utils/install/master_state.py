@@ -17,9 +17,9 @@ from collections.abc import Generator, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.shared_directories import is_closed_to_root
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import locate_on_file_server
+from .. import untrusted_files
+from ..mounts import locate_on_file_server
+from .shared_directories import is_closed_to_root
 
 #: The record of the state store location. It is written last, so its presence shows that a directory has the complete state.
 PLACE_FILE = "sparkd-place.json"

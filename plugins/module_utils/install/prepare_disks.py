@@ -16,9 +16,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import directories_on_missing_disks, read_worker_disks_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_system_directory
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import open_directory, open_without_following_links
+from ..mounts import directories_on_missing_disks, read_worker_disks_file
+from ..system_directories import is_system_directory
+from ..untrusted_files import open_directory, open_without_following_links
 
 MOUNT_TIMEOUT_S = 20
 #: In the unit's own mount table, each entry of ReadWritePaths is a mount point, even if its disk is missing.

@@ -15,15 +15,10 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import locate_on_file_server
-from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import is_system_directory
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import (
-    UntrustedError,
-    open_directory,
-    open_without_following_links,
-    switch_effective_user,
-)
+from .. import atomic_files
+from ..mounts import locate_on_file_server
+from ..system_directories import is_system_directory
+from ..untrusted_files import UntrustedError, open_directory, open_without_following_links, switch_effective_user
 
 #: The uids to which NFS servers map root by default: -2 as a 16-bit and as a 32-bit number.
 SQUASHED_UIDS = (65534, 4294967294)

@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine, writes_jar
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.class_archive import FIRST_JAR
+from .. import service_definitions
+from ..sparkd.shared import native_engine, writes_jar
+from ..sparkd.shared.class_archive import FIRST_JAR
+from .downloads import artifacts
 
 #: The file in spark_conf_dir that lists the files of spark_conf_files, so that a later run can remove them.
 MANIFEST = ".extra-files"

@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit_name
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import split_java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import to_property_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
+from .. import service_definitions
+from ..option_values import as_bool, as_dict
+from .quoting import mount_unit_name
+from .settings import shell_assignments
+from .settings.java_text import split_java_options
+from .settings.property_text import to_property_text
 
 Variables = Mapping[str, Any]
 

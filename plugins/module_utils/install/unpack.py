@@ -12,8 +12,8 @@ import tempfile
 from pathlib import Path
 from typing import IO, Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, mounts, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import MARKER as MARKER
+from .. import atomic_files, mounts, untrusted_files
+from ..ownership.record import MARKER as MARKER
 
 MODE = 0o755
 #: Maximum number of bytes of tar's error output in a message.

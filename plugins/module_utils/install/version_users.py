@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import detect_daemon_implementation
+from .. import procfs
+from ..service_definitions import detect_daemon_implementation
 
 _APPLICATION = re.compile(rb"\0--app-id\0([\w.-]+)\0")
 

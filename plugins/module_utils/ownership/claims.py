@@ -9,8 +9,8 @@ import posixpath
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import (
+from ..option_values import as_bool
+from ..service_definitions import (
     LAUNCHER_UNITS,
     SPARK_SERVICES,
     TIMER_UNITS,

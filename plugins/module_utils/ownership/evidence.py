@@ -13,9 +13,9 @@ from collections.abc import Mapping
 from functools import cached_property
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import SPARK_UNITS, UNIT_DIRECTORY, ZOOKEEPER_UNIT
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import HEADER, MARKER
+from .claims import SPARK_UNITS, UNIT_DIRECTORY, ZOOKEEPER_UNIT
+from .host import Host
+from .record import HEADER, MARKER
 
 #: Matches the version directories that the roles generate instead of unpacking an archive. They lack the marker file `MARKER`.
 GENERATED = re.compile(r"scala-[\d.]+-spark-.+|scala-distribution|[a-z]+-\d+-package")

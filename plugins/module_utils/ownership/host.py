@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
+from .. import procfs
 
 #: Longer files are truncated, because only configuration files and scripts are of interest.
 READ_LIMIT = 1 << 20

@@ -8,8 +8,8 @@ from __future__ import annotations
 import time
 from collections.abc import Collection
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
+from .. import procfs
+from .host import Host
 
 #: Seconds that the processes get to exit. An init script may return as soon as it has sent a signal.
 EXIT_TIMEOUT_S = 10.0

@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
+from .. import atomic_files
 
 DIRECTORY = "/var/lib/spark-ha"
 FILE = f"{DIRECTORY}/ownership.json"

@@ -15,12 +15,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import profiles, record
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import SPARK_UNITS, UNIT_DIRECTORY, ZOOKEEPER_UNIT, Claim
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.evidence import Evidence, SparkEvidence, ZooKeeperEvidence
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import SHARED, is_system_directory
+from .. import untrusted_files
+from ..system_directories import SHARED, is_system_directory
+from . import profiles, record
+from .claims import SPARK_UNITS, UNIT_DIRECTORY, ZOOKEEPER_UNIT, Claim
+from .evidence import Evidence, SparkEvidence, ZooKeeperEvidence
+from .host import Host
 
 #: The unit search path of systemd.unit(5), without the directory of the SysV generator.
 SEARCH_PATH = (

@@ -10,10 +10,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import leftovers, record
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import Conflict, Survey
+from .. import atomic_files, untrusted_files
+from . import leftovers, record
+from .host import Host
+from .survey import Conflict, Survey
 
 BACKUPS = f"{record.DIRECTORY}/backup"
 #: The name of the backup directory for data on a different file system than BACKUPS. It is created at that file system's mount point,

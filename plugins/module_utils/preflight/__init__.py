@@ -1,1 +1,1 @@
-"""Validation of the inventory and the hosts before a playbook changes anything."""
+"""The probes that preflight runs on a host. The rules are in ``plugin_utils/preflight``."""

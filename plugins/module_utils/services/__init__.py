@@ -1,1 +1,1 @@
-"""Service operations: `plan` orders them, `safety` decides whether a member may stop, and `unit` performs them on a host."""
+"""Service operations on a host: `safety` decides whether a member may stop, and `unit` starts and stops the member."""

@@ -7,13 +7,9 @@ import socket
 from collections.abc import Collection
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import listening_addresses
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
-    describe_address_change,
-    describe_loopback_only_binding,
-    detect_daemon_implementation,
-)
+from .. import procfs, untrusted_files
+from ..probes.proc import listening_addresses
+from .unit_rules import describe_address_change, describe_loopback_only_binding, detect_daemon_implementation
 
 
 def read_command_line(pid: int) -> list[bytes]:

@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import find_secrets
+from ..install.settings.secret_keys import find_secrets
 
 MAX_LINES = 15
 MAX_LINE_LENGTH = 300

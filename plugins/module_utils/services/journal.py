@@ -7,14 +7,8 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import (
-    Start,
-    build_log_excerpt,
-    find_secrets_in_config,
-    last_failure_lines,
-    log_lines_of_unit_start,
-)
+from .. import untrusted_files
+from .excerpt import Start, build_log_excerpt, find_secrets_in_config, last_failure_lines, log_lines_of_unit_start
 
 MAX_ENTRIES = 2000
 MAX_FILE_BYTES = 1 << 20

@@ -7,8 +7,8 @@ import subprocess
 from collections.abc import Sequence
 from http import HTTPStatus
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.safety import standby_election_problem
+from ..probes import pages
+from .safety import standby_election_problem
 
 #: The latchkeeper's own ZooKeeper timeouts are much shorter than this limit.
 LATCHKEEPER_TIMEOUT_S = 30.0

@@ -12,10 +12,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import (
-    detect_daemon_implementation as detect_daemon_implementation,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_loopback
+from ..service_definitions import detect_daemon_implementation as detect_daemon_implementation
+from ..sparkd.shared.tcp_probe import is_loopback
 
 PROPERTIES = (
     "LoadState",

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list
+from ..formatting import format_name_list
 
 MIN_ID, MAX_ID = 1, 255  # The server id is the top byte of a session id (org.apache.zookeeper.server.quorum.QuorumPeer).
 SERVING = ("leader", "standalone", "follower", "observer", "read-only")

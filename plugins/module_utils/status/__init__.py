@@ -1,1 +1,1 @@
-"""Evaluate and render the cluster's health."""
+"""The probes that the status runs on a host. The rules are in ``plugin_utils/status``."""

@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import listening_addresses_by_port
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.boot_files import SAVED
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import addresses_by_name
+from ..services.daemon_process import listening_addresses_by_port
+from ..sparkd.shared import tcp_probe
+from ..topology.boot_files import SAVED
+from ..topology.etc_hosts import addresses_by_name
 
 #: The probe also looks up names whose /etc/hosts entries have changed since the last deployment, up to this many.
 MAX_CHANGED_NAMES = 60

@@ -11,13 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import (
-    VERSIONS_FILE,
-    parse_versions,
-    rotation_target_version,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import LIMIT, open_file, read_text_or_empty
+from ..install.access.secret_versions import VERSIONS_FILE, parse_versions, rotation_target_version
+from ..probes import pages
+from ..untrusted_files import LIMIT, open_file, read_text_or_empty
 
 #: The role `certificates` writes this file on each host of a secure cluster. All users can read it.
 EXPIRY_FILE = Path("/etc/spark-ha/tls/expiry.json")

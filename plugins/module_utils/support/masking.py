@@ -7,15 +7,10 @@ import re
 from collections.abc import Iterable
 from urllib.parse import quote
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import replace_control_characters
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import parse_secret_xml_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import (
-    MASK,
-    SHORT_SECRET,
-    find_secrets_in_config,
-    mask_secrets,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import secret_keys
+from ..formatting import replace_control_characters
+from ..install.settings.spark_secrets import parse_secret_xml_properties
+from ..services.excerpt import MASK, SHORT_SECRET, find_secrets_in_config, mask_secrets
+from ..sparkd.shared import secret_keys
 
 #: Longer lines are truncated, which limits the time that the patterns need.
 MAX_LINE_LENGTH = 2000

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import subprocess_user_arguments
+from ..untrusted_files import subprocess_user_arguments
 
 MAIN_CLASS = "py4j.GatewayServer"
 #: The server listens on a free port of loopback, prints that port and a token, and exits when its standard input closes.

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import Secret
+from ..sparkd.shared.secret_keys import Secret
 
 Variables = Mapping[str, Any]
 

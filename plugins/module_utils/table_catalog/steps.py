@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import constraints, jvm, tables
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.settings import PASSWORD_VARIABLE, URL_VARIABLE, Database
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.storage import HadoopStorage, MountedStorage
+from . import constraints, jvm, tables
+from .settings import PASSWORD_VARIABLE, URL_VARIABLE, Database
+from .storage import HadoopStorage, MountedStorage
 
 #: Returns whether the server accepts writes, and whether the schema exists or the user may create it.
 _ACCESS_QUERY = """

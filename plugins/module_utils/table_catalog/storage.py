@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.jvm import Jvm
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.tables import Entry
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import switch_effective_user
+from ..untrusted_files import switch_effective_user
+from .jvm import Jvm
+from .tables import Entry
 
 
 class MountedStorage:

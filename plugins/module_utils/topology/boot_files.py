@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.host_script import HEADER, build_script
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts, marked_block, restore_names
+from ..host_script import HEADER, build_script
+from ..service_definitions import UNITS
+from . import etc_hosts, marked_block, restore_names
 
 SAVED = "/opt/spark-ha/names.json"
 SCRIPT = "/opt/spark-ha/restore-names.py"

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.marked_block import append_managed_block, split_managed_block
+from .marked_block import append_managed_block, split_managed_block
 
 #: The prefix of a disabled loopback line, which allows the line to be restored.
 OFF = "# spark-ha off: "

@@ -6,7 +6,7 @@ import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import Peer, accepts_client_key
+from .ssh_files import Peer, accepts_client_key
 
 #: A marker file in ~/.ssh. It is created before authorized_keys or known_hosts changes, and removed when the test logins succeed.
 MARKER = "spark-ha-unverified"

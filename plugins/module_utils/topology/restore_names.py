@@ -10,7 +10,7 @@ import json
 import sys
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_hosts import Entry, render_hosts_file
+from .etc_hosts import Entry, render_hosts_file
 
 
 def restore_hosts_file(hosts_file: Path, saved_file: Path) -> bool:

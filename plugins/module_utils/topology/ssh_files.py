@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.marked_block import append_managed_block, split_managed_block
+from .marked_block import append_managed_block, split_managed_block
 
 
 @dataclass(frozen=True)

@@ -6,8 +6,8 @@ import errno
 import os
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import switch_effective_user as switch_effective_user
+from .. import atomic_files, untrusted_files
+from ..untrusted_files import switch_effective_user as switch_effective_user
 
 #: The size limit of a file, in bytes. known_hosts needs about 1 kB for each host.
 LIMIT = 64 << 20

@@ -19,14 +19,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import REPAIR
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.connectors import CONDITIONAL_WRITES_OPT_OUT
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import directories_on_missing_disks
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import build_log_excerpt
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import read_configured_secrets
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty, switch_effective_user
-from ansible_collections.spark_ha.standalone.plugins.module_utils.verify import rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import Findings, Session
+from ..install.access.account_ids import REPAIR
+from ..install.settings.connectors import CONDITIONAL_WRITES_OPT_OUT
+from ..mounts import directories_on_missing_disks
+from ..services.excerpt import build_log_excerpt
+from ..services.journal import read_configured_secrets
+from ..untrusted_files import read_text_or_empty, switch_effective_user
+from . import rules
+from .rules import Findings, Session
 
 TIMEOUT_S = 120
 PATH = "/usr/local/bin:/usr/bin:/bin"

@@ -15,8 +15,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from ...module_utils.lock.rules import Holder, Relation
 from ...module_utils.probes.proc import read_stat
+from .rules import Holder, Relation
 
 POLL_S = 0.2
 HAS_PROC = Path("/proc/self/stat").exists()

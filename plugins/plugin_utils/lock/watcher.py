@@ -18,11 +18,10 @@ from ansible.errors import AnsibleActionFail
 from ansible.utils.display import Display
 
 from ...module_utils import atomic_files
-from ...module_utils.lock import rules
-from ...module_utils.lock.client import Acquired, Blocked, Inherited, LockClient, LockLostError
-from ...module_utils.lock.rules import Holder
-from ...module_utils.preflight import access_advice
-from . import processes
+from ..preflight import access_advice
+from . import processes, rules
+from .client import Acquired, Blocked, Inherited, LockClient, LockLostError
+from .rules import Holder
 
 COMMAND_TIMEOUT_S = 30
 RETRY_S = 3

@@ -1,6 +1,6 @@
 ---
 # Runs one drill, from validating the request to writing the report. An error does not end the play, because the faults must always be
-# rolled back. The error is recorded for the report instead. plugins/module_utils/drills/definitions.py defines the drills.
+# rolled back. The error is recorded for the report instead. plugins/plugin_utils/drills/definitions.py defines the drills.
 
 - name: Validate the drill request
   drill_plan:

@@ -1,7 +1,7 @@
 ---
 # Callers set these variables:
 #   _service_spec       name (a service of the catalogue), timeout, files (deleted on removal), and optionally record and retain
-#   _service_operation  one of OPERATIONS in plugins/module_utils/services/plan.py
+#   _service_operation  one of OPERATIONS in plugins/plugin_utils/services/plan.py
 #   _service_options    optional fields of Request in the same file
 #   _service_refresh    whether the caller has changed files since survey.yml collected the state of the services
 

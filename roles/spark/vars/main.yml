@@ -1,5 +1,5 @@
 ---
-# The content of the configuration files is computed in plugins/module_utils/install/settings/spark_config.py.
+# The content of the configuration files is computed in plugins/plugin_utils/install/settings/spark_config.py.
 
 # Checksums of the tested versions, by source.
 _spark_checksums:

@@ -23,12 +23,13 @@ from ensemble import Ensemble
 from security_rows import AUTH, secure_cluster
 from spark_programs import home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended, spark_config
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size
 from sparkd.up import free_ports
 
 PROGRAMS = Path(__file__).with_name("jobs")

@@ -19,7 +19,8 @@ from data_servers import CACHE, spark_home
 from job_rows import Variant
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
 from sparkd.core import sizes
 from sparkd.shared import native_engine, writes_jar
 

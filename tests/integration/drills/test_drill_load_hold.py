@@ -12,8 +12,8 @@ from polling import until
 from pyspark_apps import spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Scene
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.hold import FETCH, MAP, hold_job_until_fault_step
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import Job, Load, parse_test_application_log
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.hold import FETCH, MAP, hold_job_until_fault_step
 
 pytestmark = pytest.mark.slow
 

@@ -19,11 +19,11 @@ from cluster_helpers import leading, standing_by
 from polling import until
 from pyspark_apps import JAVA, environment
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import evaluate_drill
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Request, build_plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse_recording
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import evaluate_drill
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evidence import Check
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS, drill_thresholds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.plan import Request, build_plan
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.recording import parse_recording
 from sparkd.localcluster.process import Child
 from sparkd.up import LocalCluster
 

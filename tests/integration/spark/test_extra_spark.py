@@ -17,10 +17,10 @@ from inventories import CLUSTER_VARIABLES
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import spark_environ
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import reuse_or_issue_token
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client.tokens import reuse_or_issue_token
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_security
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User

@@ -18,8 +18,8 @@ from spark_runtimes import spark_environ
 from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
 from sparkd.config import files
 from sparkd.up import free_ports
 

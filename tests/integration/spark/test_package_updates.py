@@ -6,7 +6,7 @@ import pytest
 from archived_homes import cluster_of, linked_home
 from spark_programs import MARGIN_S, home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import JAVA_OPTS, JAVA_OPTS_FILE
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import JAVA_OPTS, JAVA_OPTS_FILE
 from sparkd.client import new_request_id
 
 pytestmark = pytest.mark.slow

@@ -12,7 +12,7 @@ from per_application_shuffle import shuffle_service
 from polling import until
 from spark_programs import MARGIN_S, home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import shuffle_service_properties
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import shuffle_service_properties
 from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User
 from sparkd.processes.disk import released_shuffles

@@ -18,7 +18,7 @@ import pytest
 from http_fakes import OTHER, WORKER, FakeMaster, master_settings, report
 from pyspark_apps import environment
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import APPLICATION_LOGGERS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import APPLICATION_LOGGERS
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.http.server import RunningServers, start_master_servers

@@ -12,8 +12,8 @@ from interop_auth import LocalCluster
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import build_launcher_script
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import settings
 
 PROGRAM = """\
 import importlib.util, sys

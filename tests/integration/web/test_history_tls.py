@@ -13,8 +13,8 @@ from certificates import Authority
 from polling import until
 from pyspark_apps import JAVA, environment, spark_home
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import pem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import pem
 from probes import pages
 from sparkd.up import free_ports
 from sparkd.util.tls import client_context

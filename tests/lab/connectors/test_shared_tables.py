@@ -19,7 +19,7 @@ from unshared_cluster import UnsharedCluster
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security import PRIVATE_OUTPUT
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_security import PRIVATE_OUTPUT
 from sparkd.config import files
 from sparkd.config.portability import select_portable_defaults
 from sparkd.config.precedence import PORTABLE_FILE

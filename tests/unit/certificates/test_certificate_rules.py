@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives.serialization import pkcs12
 from inventories import SPECS
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import (
     authority,
     layout,
     names,
@@ -30,8 +30,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates i
     provided,
     selection,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.authority import CLIENT, SERVER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.pem import CertificateError
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates.authority import CLIENT, SERVER
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates.pem import CertificateError
 
 NOW = datetime.now(UTC)
 WEB = authority.generate_ca("web", NOW)

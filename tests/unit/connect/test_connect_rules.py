@@ -16,8 +16,8 @@ from status_samples import APP, GROUPS, SHARED, codes, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect, rules, security_switch
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import connect, rules, security_switch
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Host, evaluate_health
 
 WITH = {**LAB, "spark_connect": ["edge"]}
 SECURE = {"cluster_secure": True, "spark_daemons": "sparkd"}

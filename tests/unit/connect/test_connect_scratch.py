@@ -4,7 +4,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import scratch
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.connect import scratch
 
 
 def scripts(root, disks, host="a", properties=None):

@@ -8,11 +8,12 @@ import pytest
 from inventories import SPECS, inventory, one
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file import VARIABLES as BACKUP_VARIABLES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import changes, record_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_settings, releases
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
+from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.file import VARIABLES as BACKUP_VARIABLES
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.deployment import changes
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import host_settings, releases
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.text import render_report
 
 GROUPS = {"zookeeper": ["z"], "spark_masters": ["m1", "m2"], "spark_workers": ["w1", "w2"]}
 HOSTS = ["z", "m1", "m2", "w1", "w2"]

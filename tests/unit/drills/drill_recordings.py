@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, lru_cache
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, Judged, evaluate_drill
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check, Facts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import Recorded, parse_recording
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import CHECKS, Judged, evaluate_drill
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evidence import Check, Facts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.recording import Recorded, parse_recording
 
 TICK = 0.05
 #: The offset of the observer host's wall clock from its monotonic clock.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import About, build_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.document import About, build_report
 
 
 def check(name: str = "max_failover_s", text: str = "without a leader", value: Any = 0.915, **more: Any) -> dict[str, Any]:

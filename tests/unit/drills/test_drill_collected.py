@@ -15,9 +15,9 @@ from ansible.errors import AnsibleActionFail
 from drill_observations import acted
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_collect as action
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import transfer
 from ansible_collections.spark_ha.standalone.plugins.modules import drill_collect as module
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import controller
 
 
 def packed(data: bytes) -> str:

@@ -17,11 +17,11 @@ from drill_scenes import scene
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback_files import Store
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.steps import parse_steps
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal, step_to_dict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as steps_drivers
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import build_step_record
 from ansible_collections.spark_ha.standalone.plugins.modules import drill_fault
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.steps import parse_steps
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import drivers as steps_drivers
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.calls import build_step_record
 
 Command = tuple[str, ...]
 

@@ -9,16 +9,6 @@ from drill_recordings import observed, ran
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import (
-    find_first_leader_change,
-    find_leader_overlaps,
-    find_leaderless_periods,
-    group_samples_into_terms,
-    leader_sequence,
-    leaders_at_end,
-    total_leader_overlap_s,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.steps import parse_steps
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import (
     History,
     HistoryError,
@@ -30,6 +20,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.observations i
     parse_test_application_log,
     quorum_regained_time,
 )
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.leader_terms import (
+    find_first_leader_change,
+    find_leader_overlaps,
+    find_leaderless_periods,
+    group_samples_into_terms,
+    leader_sequence,
+    leaders_at_end,
+    total_leader_overlap_s,
+)
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.steps import parse_steps
 
 
 def alive(name: str, begin: float, end: float, epoch: int | None = None) -> Sample:

@@ -8,11 +8,11 @@ import pytest
 from drill_recordings import KILL, LEADS, Drill, ran
 from drill_scenes import ADDRESSES, SETTINGS, host, report, scene, single
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import measured_threshold_inputs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, build_plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import effective_thresholds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import measured_threshold_inputs
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS, drill_thresholds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.plan import Plan, Request, build_plan
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.thresholds import effective_thresholds
 from sparkd.rpc.server import MIN_SILENCE_S
 
 LEADER_DRILLS = ["leader_power_cut", "leader_power_cut_both", "leader_partition", "leader_partition_server"]

@@ -8,15 +8,15 @@ from typing import Any
 import pytest
 from drill_scenes import ADDRESSES, SETTINGS, host, report, single
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.plan import (
     Plan,
     Request,
     build_plan,
     describe_planned_actions,
     require_confirmation,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
 
 WISH = Request("leader_kill", "prod", lab=True, settings=SETTINGS, addresses=ADDRESSES)
 

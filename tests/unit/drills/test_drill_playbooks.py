@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 import yaml
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.controller import unknown_tags_error
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.controller import unknown_tags_error
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS
 
 HOME = Path(__file__).resolve().parents[3] / "playbooks" / "drills"
 

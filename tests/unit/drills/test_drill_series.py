@@ -9,9 +9,9 @@ from drill_observations import acted
 from made_report import check, made
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_summary
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.summaries import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import controller
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import text as report_text
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.summaries import (
     cleanup_records,
     cleanup_summary_message,
     describe_exceeded_medians,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import nested_playbook_command
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.calls import nested_playbook_command
 
 
 def test_nested_run_inherits_options() -> None:

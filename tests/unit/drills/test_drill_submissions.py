@@ -26,7 +26,6 @@ from drill_recordings import (
     value,
 )
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_recorded_driver_states
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import Driver as Listed
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Interruption,
@@ -38,6 +37,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records
     parse_submissions,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.drivers import parse_recorded_driver_states
 
 NAMES = (
     *("submissions_failed", "submissions_lost", "submissions_twice", "submissions_unfinished", "states_wrong", "new_submission"),

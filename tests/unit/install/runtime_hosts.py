@@ -11,9 +11,9 @@ from typing import Any
 
 from preflight_samples import complete
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import VerdictResult
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import system
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import VerdictResult
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 
 LINES = {"3.5": {"java": [17]}, "4.3": {"java": [17, 21, 25]}}

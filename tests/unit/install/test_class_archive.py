@@ -20,8 +20,8 @@ from ansible.module_utils.testing import patch_module_args
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
 from ansible_collections.spark_ha.standalone.plugins.modules import class_archives
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
 from sparkd.processes.launching import java
 from sparkd.rpc.spark.messages import Command
 from sparkd.shared import class_archive

@@ -14,7 +14,7 @@ import pytest
 from ansible.plugins.filter.urlsplit import split_url
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import pythons
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import pythons
 
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
 LAUNCHER = f"/packages/{OWN}/python3"

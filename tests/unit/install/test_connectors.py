@@ -6,11 +6,11 @@ from data_servers import block
 from inventories import LINES, inventory, one
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import add_bundle_connector_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client.settings import add_bundle_connector_properties
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import connectors as preflight
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.daemon_defaults import settings_digest_files
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.daemon_defaults import settings_digest_files
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,6 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan, unpack
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
 from ansible_collections.spark_ha.standalone.plugins.modules import (
     destroy_paths,
     installed_versions,
@@ -25,6 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.modules import (
     sparkd_install,
     ssh_user_key,
 )
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes
 
 INTERPRETER = f"3.11-x86_64 {os.path.realpath(sys.executable)}"
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import shuffle_fetch_timeouts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import shuffle_fetch_timeouts
 
 VARIABLES = {"spark_worker_timeout_s": 15}
 

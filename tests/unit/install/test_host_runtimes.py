@@ -29,11 +29,11 @@ from runtime_hosts import (
 )
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors, runtime_versions, system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import StorageRequest
 from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import choose_key_type
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import connectors, runtime_versions, system
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 from computed_defaults import host_variables, portable_defaults
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings as bundle_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import settings as bundle_settings
 from sparkd.client.projects import job_site
 from sparkd.config import files
 from sparkd.config.adaptive_defaults import CACHED_TIMEOUT, COALESCED_PARTITIONS, INPUT_PARTITIONS, PARALLELISM_FIRST, RESULT_SIZE

@@ -7,8 +7,8 @@ import spark_homes
 from gateway_harness import submission
 from secure_inventories import PORTS
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import settings
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
 from sparkd.config.portability import select_portable_defaults
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes.launching import driver, launch

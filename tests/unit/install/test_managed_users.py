@@ -6,8 +6,8 @@ import pytest
 from inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_changes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_changes
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
 from sparkd.config.users import parse_users_file
 
 SECURE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": True}

@@ -4,8 +4,8 @@ import pytest
 from inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import maven
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import connectors as preflight
 
 COORDINATES = "org.apache.datafusion:comet-spark-spark4.1_2.13:1.3.0"
 JAR = "org/apache/datafusion/comet-spark-spark4.1_2.13/1.3.0/comet-spark-spark4.1_2.13-1.3.0.jar"

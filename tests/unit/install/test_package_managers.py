@@ -18,7 +18,7 @@ from runtime_hosts import (
     wanted,
 )
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import platforms
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import platforms
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import SshdError
 
 

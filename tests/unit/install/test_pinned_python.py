@@ -10,8 +10,9 @@ import pytest
 from ansible.utils.display import Display
 from runtime_hosts import PYTHON_ARCHIVE, UNPACKED, OldRocky, cluster, host, need, problems, wanted
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds, runtimes, survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import runtime_versions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import runtime_versions
 
 UBUNTU = host("ubuntu 22.04", "3.10")
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_files
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import spark_files
 
 VARIABLES = dict.fromkeys(spark_files.PUBLIC_PATHS, "") | {
     **{"cluster_secure": True, "cluster_is_master": False, "spark_daemons": "sparkd", "spark_defaults": {}, "spark_loggers": {}},

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import systemd_unit_properties
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import systemd_unit_properties
 
 APACHE = {"spark_daemons": "apache", "cluster_spark_line": "4.3", "spark_shuffle_service": False, "spark_daemon_properties": {}}
 

@@ -13,8 +13,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import prepare_disks, spark_files, unit_paths
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import prepare_disks, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import spark_files
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import paths
 from sparkd.processes.disk import job_dirs
 
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")

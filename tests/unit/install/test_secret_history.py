@@ -14,8 +14,8 @@ from ansible_collections.spark_ha.standalone.plugins.filter.secret_history impor
     find_master_with_current_secrets,
 )
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, pem, selection
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import authority, pem, selection
 from sparkd.core import retired_keys
 from sparkd.core.codec import decode, encode
 from sparkd.core.revocations import Revocation, fingerprint

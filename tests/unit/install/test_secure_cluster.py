@@ -10,8 +10,8 @@ import pytest
 from secure_inventories import HASH, PORTS
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secure_accounts, web_logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import secure_accounts, web_logins
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_security
 from sparkd.http.security import auth
 
 WANTED = secure_accounts.Accounts("spark-submit", "spark", ["ada", "bob"], "spark-master", 477)

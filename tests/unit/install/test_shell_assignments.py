@@ -7,8 +7,9 @@ import subprocess
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments, spark_config
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, model, owned
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import effective, model, owned
 
 NAME = "SPARK_LOCAL_DIRS"
 

@@ -11,10 +11,12 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras, spark_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config, spark_secrets
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import Secret
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import spark_files
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
 
 SHA256 = hashlib.sha256(b"jar").hexdigest()
 VERSIONS = {"spark_version": "4.3.0", "spark_extra_versions": ["3.5.9"], "_spark_extra_versions": ["3.5.9"], "spark_install_root": "/o"}

@@ -17,18 +17,19 @@ from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import select_secrets_for_backup
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import job_accounts, user_changes, user_files, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import job_accounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.job_accounts import COMMENT, Account
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_registry import Registry
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import find_secrets_in_file
 from ansible_collections.spark_ha.standalone.plugins.modules import spark_users
 from ansible_collections.spark_ha.standalone.plugins.modules.spark_users import plan_private_files
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.access import select_secrets_for_backup
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import access, tokens
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_changes, user_files, web_logins
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access.user_registry import Registry
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status import security
 from sparkd.config.users import parse_users_file
 from sparkd.core import codec, revocations
 from sparkd.http.security import auth

@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock import commands
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.client import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock import commands
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.client import (
     Acquired,
     Blocked,
     Inherited,
@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.client im
     LockLostError,
     Unavailable,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.rules import Holder, Relation
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.rules import Holder, Relation
 
 
 def shell(command):

@@ -10,8 +10,8 @@ from dataclasses import replace
 import pytest
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.rules import Holder, Relation
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock import processes, watcher
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.rules import Holder, Relation
 
 
 def holder(pid):

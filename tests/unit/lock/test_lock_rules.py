@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock import rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.rules import Holder, HostState, Record, Relation
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock import rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.rules import Holder, HostState, Record, Relation
 
 ANN = Holder("ann-token", "ann", "laptop", "site.yml", "id", 7, "1", expiry_s=90, since=86400)
 BOB = replace(ANN, token="bob-token", user="bob")

@@ -14,13 +14,13 @@ from unittest.mock import MagicMock
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims, leftovers, profiles, record, takeover
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import foreign
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import foreign_probe
 from ansible_collections.spark_ha.standalone.plugins.modules import destroy_paths, host_ownership, zookeeper_set_aside
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import host_state
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import foreign
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import Inventory, Problem
 
 VARIABLES = {
     **{"spark_user": "spark", "spark_group": "spark", "spark_user_home": "/home/spark", "spark_version": "4.3.0"},

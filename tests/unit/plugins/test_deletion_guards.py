@@ -16,13 +16,13 @@ import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import master_state, spark_extras, unpack
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import LABEL_IMAGE, LABEL_LAB, LabError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record, takeover
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import Service
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import Unit
 from ansible_collections.spark_ha.standalone.plugins.modules import installed_versions, lab_image, lab_network, service_turn, spark_users
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes
 
 
 def create(path: Path, text: str = "") -> Path:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.page_block import END, replace_section, section_start_marker
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.page_block import END, replace_section, section_start_marker
 
 
 def test_only_the_named_section_is_replaced() -> None:

@@ -7,7 +7,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.wordcount import (
     count_lines,
     count_words,
     describe_count_differences,

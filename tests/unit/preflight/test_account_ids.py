@@ -5,8 +5,8 @@ import subprocess
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import account_ids
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import accounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import accounts_probe
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import accounts
 
 
 def cluster(uids, configured=0, sharing="", mounting="", blocked=""):

@@ -9,12 +9,12 @@ from gateway_harness import described
 from inventories import PLAIN, inventory
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings as bundle_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size, connect
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.modules.preflight_host import usable_cores
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import settings as bundle_settings
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size, connect
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import defaults as preflight_defaults
 from sparkd.config.precedence import add_cluster_defaults, inherit_cluster_defaults
 from sparkd.core import sizes
 from sparkd.core.memory_limits import parse_non_heap_amounts

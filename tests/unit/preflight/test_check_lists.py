@@ -17,7 +17,7 @@ def unused_checks(path, plugin_code):
 
 def test_every_check_is_called():
     plugin_code = "".join(path.read_text() for path in ROOT.glob("plugins/**/*.py"))
-    unused = [name for path in ROOT.glob("plugins/module_utils/preflight/*.py") for name in unused_checks(path, plugin_code)]
+    unused = [name for path in ROOT.glob("plugins/plugin_utils/preflight/*.py") for name in unused_checks(path, plugin_code)]
     assert unused == [], "add these checks to `run_inventory_checks` in rules.py or `run_host_checks` in host_rules.py"
 
 

@@ -10,7 +10,7 @@ from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import (
     auto_size,
     new_defaults,
     requirements,

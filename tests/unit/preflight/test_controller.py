@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import controller
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import Inventory, Problem
 
 
 def check(**variables: Any) -> list[Problem]:

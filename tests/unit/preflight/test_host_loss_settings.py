@@ -3,7 +3,7 @@
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
 
 SILENCE = {"spark_daemons": "sparkd", "spark_silence_timeout_s": 5, "spark_worker_timeout_s": 15}
 ON_THE_MASTER = {"zookeeper": ["a"], "spark_masters": ["a"], "spark_workers": ["a", "b"]}

@@ -9,10 +9,10 @@ import pytest
 from inventories import inventory
 
 from ansible_collections.spark_ha.standalone.plugins.action import job_launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import launcher as rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import launcher_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import LAUNCHER_UNITS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import launcher
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import launcher as rules
 
 LIMITED = {"spark_daemons": "sparkd", "spark_job_limits": True}
 JOB = "spark-launcher@1-2-999.service loaded active running Spark driver or executor (PID 2/UID 999)\r\n"

@@ -12,9 +12,9 @@ from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_topology
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import sort_in_deployed_order
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import layout
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import layout_probe, network_probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.layout_hosts import collect_layout_hosts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import layout
 
 PUBLIC, PRIVATE, SECOND = "203.0.113.1", "10.0.0.1", "10.1.0.1"
 WORKER = layout.Host("w", "w", PUBLIC, [PRIVATE, SECOND], {"address": ""}, has_daemon=True)

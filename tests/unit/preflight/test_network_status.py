@@ -5,11 +5,11 @@ import json
 import pytest
 from inventories import PLAIN
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import ZOOKEEPER_BLOCKED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Findings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import NetworkFacts, check_network
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import network_ports
 
 VARIABLES = PLAIN | {"cluster_secure": True, "spark_daemons": "sparkd", "spark_rest_enabled": True, "spark_shuffle_service": True}
 CONTROL = ["zookeeper", "spark_masters"]

@@ -17,10 +17,10 @@ from polling import until
 from preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.action import network_test
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_ports, network_report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import network_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import InventoryResult, VerdictResult
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import network, network_ports, network_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.network import Link, Node
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema.results import InventoryResult, VerdictResult
 from sparkd.localcluster.spec import free_ports
 
 DRIVERS = "20000-20999"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_settings, notifications, rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import host_settings, notifications, rules
 
 VARIABLE = "spark_notification_urls"
 URL = "https://chat.invalid/hooks/hidden"

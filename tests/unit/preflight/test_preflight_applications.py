@@ -11,7 +11,7 @@ from preflight_samples import sample_facts, sample_need
 from project import ROOT
 from status_samples import APP
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.applications import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.applications import (
     check_version_change_impact,
     check_worker_restart_impact,
     hosts_unsafe_to_restart,

@@ -8,7 +8,7 @@ import pytest
 from inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, model, rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import defaults, model, rules
 
 
 def check(everyone: dict[str, Any], **more: Any) -> list[model.Problem]:

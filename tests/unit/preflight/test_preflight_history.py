@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from inventories import LAB, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import history
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import history
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules as preflight_rules
 
 WITH = {**LAB, "spark_history": ["spark82"]}
 

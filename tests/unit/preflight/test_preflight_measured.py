@@ -14,9 +14,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from preflight_samples import sample_facts, sample_need
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 from ansible_collections.spark_ha.standalone.plugins.modules import preflight_host
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import measured as preflight_measured
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
 
 LINES = {"3.5": {"java": [17]}, "4.3": {"java": [17, 21]}}
 LIMITS = preflight_measured.Limits(memory_mb=1024, disk_mb=2048, clock_skew_s=5)

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths as preflight_paths
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import paths as preflight_paths
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import Problem
 
 
 @pytest.mark.parametrize(

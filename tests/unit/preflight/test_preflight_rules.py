@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from inventories import LAB, PLAIN, SPECS, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import values as preflight_values
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules as preflight_rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import values as preflight_values
 
 GOOD: dict[str, dict[str, Any]] = {
     "the lab": {},

@@ -9,9 +9,9 @@ import pytest
 from inventories import LAB, inventory, one
 from secure_inventories import SECURE, problems
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import port_ranges, rules, security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, format_problems, mask_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import port_ranges, rules, security
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import Problem, format_problems, mask_secrets
 
 HASH = "$2y$10$" + "a" * 53
 SECRET = "0123456789abcdef" * 2

@@ -8,8 +8,8 @@ import pytest
 from inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import settings as preflight_settings
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import settings as preflight_settings
 
 SPARKD = {"spark_daemons": "sparkd"}
 

@@ -9,8 +9,8 @@ import pytest
 from inventories import LAB, inventory
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import requirements
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import requirements
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules as preflight_rules
 
 
 @pytest.mark.parametrize("group", ["databases", "workers", "masters", "zk"])

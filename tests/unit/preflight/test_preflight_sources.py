@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import sources as preflight_sources
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import sources as preflight_sources
 
 
 @pytest.mark.parametrize(

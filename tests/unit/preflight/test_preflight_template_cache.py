@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.template_cache import TemplateCache
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.template_cache import TemplateCache
 
 
 def evaluations(shared: dict[str, Any]) -> int:

@@ -8,10 +8,10 @@ import pytest
 from inventories import LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import non_default_sparkd_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import queues as preflight_queues
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.key_values import non_default_sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.queues import queue_options
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import queues as preflight_queues
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules as preflight_rules
 from sparkd.config.loader import ConfigError, build_master_settings, load_master_settings, read_daemon_config
 from sparkd.core.values import Policy, Queue
 

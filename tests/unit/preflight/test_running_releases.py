@@ -5,9 +5,9 @@ import os
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import releases
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.release_probe import running_sparkd_release
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import commands
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import releases
 
 MASTER = "spark-master.service"
 WORKER = "spark-worker.service"

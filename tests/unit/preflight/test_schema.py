@@ -19,12 +19,13 @@ from project import ROOT
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths, version_users
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import SizesResult
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import Conflict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema import facts, request, results
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema import facts, request
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
 from ansible_collections.spark_ha.standalone.plugins.modules import preflight_host
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import probe_results
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.schema import results
 
 REGISTERED = {
     "__preflight_inventory": results.InventoryResult,
@@ -118,9 +119,9 @@ def test_python_uses_get_and_in_only_for_optional_keys() -> None:
     assert not wrong, "index a required key, correct an optional key, or add the name of unrelated data to OTHER_DATA"
 
 
-@pytest.mark.parametrize("name", ["unit_paths.py", "spark_files.py"])
+@pytest.mark.parametrize("name", ["module_utils/install/unit_paths.py", "plugin_utils/install/spark_files.py"])
 def test_the_readers_of_cluster_probed_paths_use_declared_keys(name: str) -> None:
-    code = ast.parse((ROOT / "plugins/module_utils/install" / name).read_text())
+    code = ast.parse((ROOT / "plugins" / name).read_text())
     keys = {key for expression, key in unchecked_reads(code) if "probed" in expression}
     assert keys <= get_type_hints(facts.PathLocation).keys()
 

@@ -13,10 +13,10 @@ from preflight_samples import complete, sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.certificates import select_certificate_authorities
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_rules, security_switch
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import MasterFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_switch import Run, Switch
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import host_rules, security_switch
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.security_switch import Run, Switch
 
 GROUPS = {"zookeeper": ["m"], "spark_masters": ["m"], "spark_workers": ["w"]}
 SECRET = "a-secret-with-a-\\-that-is-escaped-in-the-file"

@@ -9,7 +9,7 @@ from inventories import one
 from secure_inventories import problems
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import non_default_sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.key_values import non_default_sparkd_options
 from sparkd.config.loader import ConfigError, load_master_settings
 from sparkd.settings import OidcSettings
 

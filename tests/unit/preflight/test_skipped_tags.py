@@ -3,7 +3,7 @@
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.tags import ZOOKEEPER_TAGS, skipped_tag_problems
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.tags import ZOOKEEPER_TAGS, skipped_tag_problems
 
 
 @pytest.mark.parametrize("tag", ZOOKEEPER_TAGS)

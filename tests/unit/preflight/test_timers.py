@@ -6,9 +6,9 @@ import pytest
 from inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import timers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_settings, rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import timers
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import host_settings, rules
 
 VARIABLE = "monitoring_heartbeat_url"
 SCHEDULES = "monitoring_schedule_heartbeats"

@@ -8,8 +8,8 @@ import pytest
 from inventories import LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules, warehouse
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules, warehouse
 
 WITH = {**LAB, "spark_connect": ["edge"]}
 OWN = {"spark.sql.warehouse.dir": "/mnt/own"}

@@ -3,7 +3,7 @@
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import inheritance
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import inheritance
 
 ZONE = {"spark.sql.session.timeZone": "Asia/Tokyo"}
 

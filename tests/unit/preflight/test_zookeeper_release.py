@@ -3,8 +3,8 @@
 import pytest
 from inventories import DEFAULTS, LAB, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.zookeeper_release import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.zookeeper_release import (
     check_zookeeper_release,
     has_security_fixes,
 )

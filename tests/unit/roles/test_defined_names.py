@@ -70,7 +70,7 @@ def renders(template: Path, root: Path) -> set[str]:
     """Return the roles that use a template. The template's name may contain the daemon implementation."""
     if template.parent != root and (root / "roles" / template.parent.name).is_dir():  # A clone may have the name of a role.
         return {template.parent.name}
-    if f'render("{template.name}"' in (ROOT / "plugins/module_utils/install/spark_files.py").read_text():
+    if f'render("{template.name}"' in (ROOT / "plugins/plugin_utils/install/spark_files.py").read_text():
         return {"spark"}
     stem = template.name.split(".")[0] + "."
     return {path.relative_to(root).parts[1] for path in root.glob("roles/*/*/**/*.yml") if f"/{stem}" in path.read_text()}

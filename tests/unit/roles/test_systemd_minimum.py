@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.system import MIN_SYSTEMD
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.system import MIN_SYSTEMD
 
 OPTIONS = {
     "systemctl": """after all before dry-run fail failed firmware-setup force full global ignore-inhibitors job-mode kill-who lines message

@@ -8,9 +8,9 @@ import project
 import pytest
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DEFAULTS, DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import Timeout
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DEFAULTS, DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import Drill, Needs
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.thresholds import Timeout
 
 script = project.script("drill-table")
 PAGE = (ROOT / "docs/drills.md").read_text()

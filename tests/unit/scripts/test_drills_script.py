@@ -11,9 +11,9 @@ import project
 import pytest
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import definitions
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import Drill, Needs
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import document as report
 
 script = project.script("drills")
 

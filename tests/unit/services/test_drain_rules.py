@@ -10,7 +10,7 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.playbook.task import Task
 
 from ansible_collections.spark_ha.standalone.plugins.action import worker_drain
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.drain_rules import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.drain_rules import (
     NAMES,
     describe_remaining_work,
     describe_unapplied_drain_request,

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parse_poll_history
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.migrate_rules import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.migrate_rules import (
     Gap,
     Work,
     find_work_at_risk,

@@ -6,8 +6,8 @@ import os
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.removed_masters import find_removed_masters
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import settings
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.removed_masters import find_removed_masters
 from sparkd import cli
 from sparkd.coordination.zookeeper.snapshot_files import SnapshotFiles, read_store_json
 

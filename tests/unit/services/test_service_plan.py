@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.action.service_plan import zookeeper_endpoints
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan, probes, safety
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import Member, PlanError, Request, Step
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services import safety
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services import plan, probes
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.plan import Member, PlanError, Request, Step
 
 FLAGS: dict[str, dict[str, Any]] = {
     "stale": {"stale": True},

@@ -5,8 +5,8 @@ import dataclasses
 from core_harness import CoreHarness
 from gateway_harness import described
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size
 from sparkd.config.precedence import add_cluster_defaults
 from sparkd.core import events, sizes
 from sparkd.core.features import LIMITS, MASTER_FEATURES

@@ -14,7 +14,7 @@ from async_polling import until
 from coordination_suite import Master
 from memory_zookeeper import MemoryZooKeeper
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
 from sparkd.coordination import backup, backup_io
 from sparkd.coordination.filesystem.engine import FilesystemEngine
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine

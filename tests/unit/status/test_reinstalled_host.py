@@ -3,7 +3,7 @@
 import pytest
 from status_samples import GROUPS, SHARED, probes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Host, evaluate_health
 
 
 def report(responses):

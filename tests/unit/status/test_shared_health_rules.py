@@ -8,10 +8,10 @@ import pytest
 from inventories import PLAIN
 from status_samples import SHARED, master, own_worker, server
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import network_rules as status_network_rules
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import rules as status_rules
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import network_ports
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status import rules as status_rules
 from sparkd.check import rules as check_rules
 from sparkd.check.queries import Connection, MasterReport
 from sparkd.core.expected_workers import ListedWorker

@@ -7,8 +7,8 @@ from status_samples import GROUPS, SHARED, codes, master, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import last_failure_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
 from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import is_in_restart_loop
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Host, evaluate_health
 
 RUNNING = {"load": "loaded", "active": "active", "sub": "running"}
 STOPPED = {"load": "loaded", "active": "inactive", "sub": "dead"}

@@ -16,8 +16,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.text import render_report
 
 CLUSTER = Cluster("lab", "sparkd", "4.3.0", "ZOOKEEPER", "spark://a:7077")
 ALL = frozenset({"zookeeper", "spark_masters", "spark_workers"})

@@ -7,7 +7,7 @@ from status_samples import GROUPS, SHARED, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES, VERSIONS_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Host, evaluate_health
 
 
 def report(**changes):

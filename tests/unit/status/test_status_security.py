@@ -16,8 +16,8 @@ from tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.text import render_report
 from sparkd.util.tls import server_context
 
 DAY = 86400

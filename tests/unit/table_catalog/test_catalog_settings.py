@@ -4,8 +4,8 @@ import pytest
 from inventories import LAB, LINES, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model, rules, table_catalog
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model, rules, table_catalog
 from sparkd.config.portability import select_portable_defaults
 
 WITH_CONNECT = {**LAB, "spark_connect": ["edge"]}

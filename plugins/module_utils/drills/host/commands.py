@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Callable
 from typing import IO, Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback import FaultError
+from .rollback import FaultError
 
 #: The default timeout of a command, in seconds.
 COMMAND_S = 60

@@ -12,8 +12,8 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback import FAULT_UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import LAB, Fault, Refusal, Scene, Undo
+from ..scene import LAB, Fault, Refusal, Scene, Undo
+from .rollback import FAULT_UNITS
 
 Command = tuple[str, ...]
 

@@ -11,10 +11,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.commands import read_last_bytes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback import FaultError
+from ... import atomic_files
+from . import rollback
+from .commands import read_last_bytes
+from .rollback import FaultError
 
 #: Only this many bytes are read from the end of the fault log. When the log grows to twice this size, the older part is deleted.
 JOURNAL_BYTES = 512 * 1024

@@ -1,1 +1,1 @@
-"""Parsers for the files that a drill records."""
+"""Parsers for the recorded files that a drill reads on a host while it waits."""

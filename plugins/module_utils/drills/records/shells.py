@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import convert_json_lines
+from ...observations import convert_json_lines
 
 
 @dataclass(frozen=True)

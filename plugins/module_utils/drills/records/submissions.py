@@ -14,7 +14,7 @@ from functools import cached_property
 from statistics import median
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import convert_json_lines
+from ...observations import convert_json_lines
 
 #: The terminal states of a driver.
 FINAL = frozenset({"FINISHED", "KILLED", "FAILED", "ERROR"})

@@ -1,1 +1,1 @@
-"""The steps that drills consist of, and the module calls that execute them."""
+"""The conditions for which a drill waits on a host."""

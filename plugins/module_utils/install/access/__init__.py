@@ -1,1 +1,1 @@
-"""The cluster's accounts, users, logins and secrets."""
+"""The accounts and the secrets on a host."""

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR, Stage
+from ...sparkd.core.cluster_secrets import SEPARATOR, Stage
 
 VERBS = {Stage.ACCEPTS: "accept the new secret", Stage.SENDS: "send the new secret", Stage.COMPLETE: "reject the old secret"}
 

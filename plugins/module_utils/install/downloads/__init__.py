@@ -1,1 +1,1 @@
-"""Download, verify and pack the software on the controller, and write offline bundles."""
+"""Download, verify and pack software. The modules that use this code run on the controller."""

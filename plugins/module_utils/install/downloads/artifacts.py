@@ -28,9 +28,9 @@ from typing import IO, Any
 
 from ansible.module_utils.common.warnings import warn
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls, split_url
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import strip_url_secrets as strip_url_secrets
+from ... import atomic_files
+from ...sparkd.shared.secret_keys import redact_urls, split_url
+from ...sparkd.shared.secret_keys import strip_url_secrets as strip_url_secrets
 
 CHUNK = 1 << 20
 #: The seconds to wait before each retry of a request that a busy server has rejected. Maven Central limits the rate of requests.

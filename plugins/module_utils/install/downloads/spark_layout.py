@@ -15,11 +15,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import IO
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
-    CHUNK,
-    ArtifactError,
-    read_valid_cache_record,
-)
+from .artifacts import CHUNK, ArtifactError, read_valid_cache_record
 
 # The jars in Spark's distribution that ZooKeeper's server and CLI need. The list comes from running ZooKeeper 3.6.3 and 3.9.5 with
 # -verbose:class. Netty (without its native libraries) is needed for TLS, and snappy for compressed snapshots.

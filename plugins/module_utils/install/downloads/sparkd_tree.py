@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import PYTHONS as PYTHONS
+from ...sparkd.shared.versions import PYTHONS as PYTHONS
 
 MACHINES = ("x86_64", "aarch64")
 #: Wheels may require glibc 2.17 (manylinux2014) to 2.28. Hosts must have glibc 2.28 or newer.

@@ -14,7 +14,7 @@ import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
+from .artifacts import (
     OFFLINE_HINT,
     ArtifactError,
     Bundle,
@@ -24,11 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
     redact_url_credentials,
     write_cache_record,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (
-    Target,
-    parse_lock,
-    verify_pinned_wheels,
-)
+from .sparkd_tree import Target, parse_lock, verify_pinned_wheels
 
 PIP_TIMEOUT_S = 600
 #: The build requirement of sparkd and pyspark, and the folder of its wheel in the cache and in a bundle.

@@ -1,1 +1,1 @@
-"""Compute and format the settings of Spark and sparkd from the inventory."""
+"""The Spark settings and the file formats that modules read."""

@@ -7,12 +7,12 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONDITIONAL_WRITES, CONNECTORS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import SCALA_SUFFIX, parse_version
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
+from ...option_values import as_dict
+from ...sparkd.shared.connectors import CONDITIONAL_WRITES, CONNECTORS
+from ...sparkd.shared.versions import SCALA_SUFFIX, parse_version
+from ...table_catalog import settings as catalog_settings
+from .property_text import flatten_properties
+from .secret_keys import Secret
 
 Variables = Mapping[str, Any]
 

@@ -7,8 +7,8 @@ import shlex
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
+from . import property_text
+from .property_text import flatten_properties
 
 
 def format_java_options(properties: Mapping[str, Any]) -> str:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
+from ...sparkd.config import adaptive_defaults
+from ...sparkd.core import sizes
+from . import recommended
+from .computed_sizes import computed_sizes
 
 Variables = Mapping[str, Any]
 

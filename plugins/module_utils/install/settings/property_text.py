@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
+from .secret_keys import Secret
 
 _LINES = re.compile(r",[ \t]*\n\s*")
 _BLANKS = re.compile(r"\s*,\s*")

@@ -9,9 +9,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
+from ...option_values import as_bool, as_dict
+from ...sparkd.config import adaptive_defaults
+from .property_text import flatten_properties
 
 Variables = Mapping[str, Any]
 

@@ -2,12 +2,6 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import (
-    SECRET_KEY,
-    Secret,
-    find_secrets,
-    is_common_non_secret_value,
-    is_secret,
-)
+from ...sparkd.shared.secret_keys import SECRET_KEY, Secret, find_secrets, is_common_non_secret_value, is_secret
 
 __all__ = ["SECRET_KEY", "Secret", "find_secrets", "is_common_non_secret_value", "is_secret"]

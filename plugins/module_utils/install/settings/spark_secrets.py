@@ -8,12 +8,8 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import (
-    Secret,
-    is_common_non_secret_value,
-    is_secret,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
+from ...sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
+from .secret_keys import Secret, is_common_non_secret_value, is_secret
 
 _XML_PROPERTY = re.compile(r"<property\b[^>]*>.*?</property\s*>", re.DOTALL)
 _ASSIGNMENT = re.compile(r"\s*(?:export\s+)?[A-Za-z_]\w*\+?=")

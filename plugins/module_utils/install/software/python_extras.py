@@ -16,10 +16,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, parse_checksum
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import PYTHONS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import LAUNCHER, Probe
+from ..downloads.artifacts import ArtifactError, parse_checksum
+from ..downloads.sparkd_tree import PYTHONS
+from . import python_builds
+from .python_packages import LAUNCHER, Probe
 
 VARIABLE = "python_extra_versions"
 INTERPRETER_PREFIX = "python-"

@@ -16,11 +16,7 @@ import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import (
-    parse_version,
-    spark_supports_python,
-    to_minor_version,
-)
+from ...sparkd.shared.versions import parse_version, spark_supports_python, to_minor_version
 
 PREFIX = "env-"
 #: Matches an environment's name. The number is the version of the directory layout.

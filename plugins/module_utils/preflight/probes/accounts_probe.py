@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import AccountFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import WantedAccount
+from ... import procfs
+from ..schema.facts import AccountFacts
+from ..schema.request import WantedAccount
+from . import security_probe
 
 #: These file systems store numeric owners for several hosts.
 NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "lustre", "gpfs", "beegfs")

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import asdict, replace
 from typing import cast
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import UNITS, Survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import replaceable_conflicts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import ForeignConflict, ForeignFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ForeignRequest
+from ...ownership.host import Host
+from ...ownership.survey import UNITS, Survey
+from ...ownership.takeover import replaceable_conflicts
+from ..schema.facts import ForeignConflict, ForeignFacts
+from ..schema.request import ForeignRequest
 
 
 def probe_foreign_software(request: ForeignRequest, host: Host | None = None) -> ForeignFacts:

@@ -6,10 +6,10 @@ import os
 import stat
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LauncherFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import LAUNCHER_UNITS
+from ... import procfs
+from ...service_definitions import LAUNCHER_UNITS
+from ..schema.facts import LauncherFacts
+from ..schema.request import LauncherRequest
 
 #: Job limits need these cgroup controllers.
 NEEDED_CONTROLLERS = ("memory", "cpu")

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD, DEFAULTS_RECORD
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import network_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LayoutRequest
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts
+from ... import untrusted_files
+from ...install.unit_paths import CAPACITY_RECORD, DEFAULTS_RECORD
+from ...topology import etc_hosts
+from ..schema.facts import LayoutFacts
+from ..schema.request import LayoutRequest
+from . import network_probe
 
 
 def probe_deployed_defaults(conf_dir: str, root: Path) -> LayoutFacts:

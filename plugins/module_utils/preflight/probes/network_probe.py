@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
+from ...sparkd.shared import tcp_probe
 
 RECORD = "/opt/spark-ha/network-test"
 #: A connection to this Unix socket stops the listeners.

@@ -15,20 +15,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, cast
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import (
-    RECOVERY_MARKER,
-    RECOVERY_MOUNT_KEY,
-    is_within_directories,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import (
-    configured_mount_points,
-    disks_for_mount_point,
-    find_path_file_system,
-    mounted_file_systems,
-    read_system_file,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import PathLocation, RecoveryState, StorageFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AccountPaths, StorageRequest
+from ...install.unit_paths import RECOVERY_MARKER, RECOVERY_MOUNT_KEY, is_within_directories
+from ...mounts import configured_mount_points, disks_for_mount_point, find_path_file_system, mounted_file_systems, read_system_file
+from ..schema.facts import PathLocation, RecoveryState, StorageFacts
+from ..schema.request import AccountPaths, StorageRequest
 
 #: The uid and gid of "nobody". Access tests use them for an account that the roles have not created yet.
 NOBODY = 65534

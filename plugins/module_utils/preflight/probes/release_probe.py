@@ -7,9 +7,9 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import parse_sparkd_release
-from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import MARKER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import read_text_or_empty
+from ...deployment.records import parse_sparkd_release
+from ...ownership.record import MARKER
+from ...untrusted_files import read_text_or_empty
 
 
 def running_sparkd_release(unit: str, command_line: Sequence[bytes], run_dir: Path = Path("/run")) -> str:

@@ -12,11 +12,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, cast
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import VERSIONS_FILE
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import InstalledCertificate, SecurityFacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import SecurityRequest
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, read_certificate_expiries
+from ... import untrusted_files
+from ...install.access.secret_versions import VERSIONS_FILE
+from ...status.security_probe import SWITCH_MARKER, read_certificate_expiries
+from ..schema.facts import InstalledCertificate, SecurityFacts
+from ..schema.request import SecurityRequest
 
 MARKER = SWITCH_MARKER
 #: Only the hosts of a secure cluster have this file.

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NotRequired, TypedDict
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment
+from ...deployment.records import HostDeployment
 
 
 class SystemSurvey(TypedDict):

@@ -11,7 +11,8 @@ from pathlib import Path
 from data_servers import CACHE
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
 
 from .comparison import Query
 

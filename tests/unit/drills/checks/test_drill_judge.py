@@ -9,19 +9,19 @@ from typing import Any
 import pytest
 from drill_recordings import BOUNDS, GONE, KILL, SILENT, STANDBY, Drill, all_noted, begin, healed, leads, next_one, noted, ran, step
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, evaluate_drill, evaluate_medians
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse_recording
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import CHECKS, evaluate_drill, evaluate_medians
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evidence import Check
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS, drill_thresholds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import APACHE, KINDS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.recording import parse_recording
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.thresholds import (
     BoundsError,
     Timeout,
     effective_thresholds,
     parse_threshold_overrides,
     parse_thresholds,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError as InModules
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.thresholds import BoundsError as InModules
 
 SETTINGS = {"session_s": 4.0, "worker_timeout_s": 15, "silence_timeout_s": 3}
 

@@ -9,15 +9,15 @@ from typing import Any
 import pytest
 from drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import find_leaderless_periods
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Interruption,
     Submission,
     parse_drivers,
     parse_runs,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import checks as v
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_test_application_log
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.leader_terms import find_leaderless_periods
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak import checks as v
 
 EXISTS = v.Capacity(workers=2, cores=8, memory_mb=4096)
 

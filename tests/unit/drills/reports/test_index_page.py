@@ -6,9 +6,9 @@ import pytest
 from made_report import LATE, TWICE, check, made, series
 from pages import HOSTILE, Page
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.index_page import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.baseline import BASELINES
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.index_page import (
     Entry,
     build_table_rows,
     newest_report_entries,

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from made_report import LATE, TWICE, check, made
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.junit import render_junit_xml
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.junit import render_junit_xml
 
 
 def read(*reports: dict[str, Any]) -> ElementTree.Element:

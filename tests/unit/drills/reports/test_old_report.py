@@ -7,10 +7,10 @@ from pathlib import Path
 from drill_recordings import Drill
 from pages import Page
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, drill_thresholds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import index_page
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import page as report_page
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS, drill_thresholds
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import document as report
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import index_page
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import page as report_page
 
 OLD = report.parse_report((Path(__file__).parents[1] / "old_report.json").read_text(encoding="utf-8"))
 

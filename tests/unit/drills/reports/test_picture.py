@@ -8,9 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from made_report import made, series
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import rendering as pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import timeline as pictures
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.timeline import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import rendering as pages
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import timeline as pictures
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.timeline import (
     full_time_range,
     rows_to_spans,
     zoomed_time_range,

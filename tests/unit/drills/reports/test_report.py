@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from made_report import LATE, TWICE, check, made
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.baseline import BASELINES
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.document import (
     MAIN_CHECKS,
     ReportError,
     failed_checks,

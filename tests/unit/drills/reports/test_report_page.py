@@ -9,8 +9,8 @@ from made_report import LATE, TWICE, check, made, series
 from pages import HOSTILE, Page
 from random_budget import scale_to_budget
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.page import LIMIT_BYTES, render_report_page
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.baseline import BASELINES
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.page import LIMIT_BYTES, render_report_page
 
 
 def reported(report: dict[str, Any], logs: dict[str, str] | None = None) -> Page:

@@ -4,7 +4,7 @@ import made_report as samples
 import pytest
 from made_report import LATE, TWICE, check, made
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.text import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.text import (
     format_drill_series_table,
     format_repeated_runs_table,
     render_text_report,

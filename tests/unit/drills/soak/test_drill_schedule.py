@@ -7,10 +7,10 @@ from itertools import pairwise
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import definitions
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Fault, Pause, Refusal, Scene, Step, Undo, Wait
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import fault_sequence as soak
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import definitions
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import Drill, Needs
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak import fault_sequence as soak
 
 LAB = soak.Shape("sparkd", "ZOOKEEPER", True, 2, 2, 3)
 

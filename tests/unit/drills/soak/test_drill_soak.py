@@ -12,11 +12,11 @@ from drill_observations import WALL, acted, lines, noted, state
 from drill_scenes import ADDRESSES, SETTINGS
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_judge, drill_soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as texts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import checks as soak_checks
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import Turn
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import soak
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import document as reports
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import text as texts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak import checks as soak_checks
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.soak.fault_sequence import Turn
 
 TURN = Turn(1, 30.0, "worker_kill", 7.5, 1)
 TURNS = (Turn(1, 18.0, "leader_kill", 5.0, 0), Turn(2, 29.0, "worker_kill", 3.5, 0))

@@ -13,9 +13,6 @@ import yaml
 from drill_scenes import scene
 from jinja2.nativetypes import NativeEnvironment
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.leader import NOBODY_S
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS, SPARKD, Drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults as same_faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import (
@@ -33,13 +30,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene i
     Wait,
     step_to_dict,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import before as steps_before
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as steps_drivers
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import ensemble as steps_ensemble
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import leader as steps_leader
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import masters as steps_masters
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import recovery as steps_recovery
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import workers as steps_workers
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.leader import NOBODY_S
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import APACHE, KINDS, SPARKD, Drill
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import before as steps_before
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import drivers as steps_drivers
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import ensemble as steps_ensemble
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import leader as steps_leader
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import masters as steps_masters
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import recovery as steps_recovery
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import workers as steps_workers
 
 UNTILS = {"leads", "moved", "status", "workers", "servers", "nobody", "jobs", "submissions"}
 

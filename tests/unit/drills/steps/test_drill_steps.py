@@ -20,8 +20,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene i
     Wait,
     step_to_dict,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import recovery
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import (
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import recovery
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.calls import (
     Clock,
     Setting,
     StepError,

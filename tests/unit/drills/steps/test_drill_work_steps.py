@@ -16,8 +16,8 @@ import pytest
 import yaml
 from drill_servers import Clock, Cluster, http, lines, spark_home, sparkd_leader
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.drivers import parse_work_script_output
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps import drivers as plan_work
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.drivers import parse_work_script_output
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import drivers as plan_work
 
 import drill_drivers  # isort: skip - drill_servers sets sys.path.
 import drill_pages  # isort: skip

@@ -12,7 +12,7 @@ import pytest
 from http_fakes import FakeMaster
 from prometheus_client import generate_latest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
 from sparkd.config.loader import load_master_settings
 from sparkd.coordination import backup_directory
 from sparkd.http.monitoring.last_backup import FILE_NAME

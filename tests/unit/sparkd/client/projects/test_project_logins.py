@@ -12,8 +12,8 @@ from project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, UV, IndexHandler, pyp
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
 from sparkd.client import ClientError
 
 pytestmark = pytest.mark.extra  # These tests run uv several times each.

@@ -14,7 +14,7 @@ from project_jobs import online as online
 from secure_web import SecureWeb
 from wheels import wheel
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
 from sparkd import cli
 from sparkd.client import ClientError
 from sparkd.client.projects.files import select_working_dir_files

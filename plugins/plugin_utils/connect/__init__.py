@@ -1,0 +1,1 @@
+"""The scratch directories of Spark Connect servers."""

@@ -1,0 +1,1 @@
+"""The change that a deployment makes, for the hosts' records."""

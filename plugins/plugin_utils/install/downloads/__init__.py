@@ -1,0 +1,1 @@
+"""Resolve Maven and Python packages, and write offline bundles."""

@@ -1,0 +1,1 @@
+"""Compute and format the settings of Spark and sparkd from the inventory."""

@@ -1,0 +1,1 @@
+"""Select and install a host's Python, Java, Scala and Python packages."""

@@ -1,0 +1,1 @@
+"""Validation of the inventory and the hosts before a playbook changes anything."""

@@ -1,0 +1,1 @@
+"""Evaluate and render the cluster's health."""
