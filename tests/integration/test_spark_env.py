@@ -682,12 +682,12 @@ def test_a_master_and_a_worker_get_their_own_keys_from_the_same_files(rendered: 
     assert master.spark_auth == worker.spark_auth and (master.spark_auth.secret, master.spark_auth.cipher) == ("hidden-" + AWKWARD, "gcm")
 
 
-def test_all_users_jvms_get_the_launch_mechanism_before_the_inventorys_options(rendered):
-    mechanism = "-Djdk.lang.Process.launchMechanism=VFORK"
-    assert json.loads((rendered / "zookeeper.json").read_text())["/etc/spark/java-opts"]["content"].split() == [mechanism]
+def test_all_users_jvms_get_the_default_options_before_the_inventorys_options(rendered):
+    defaults = json.loads((rendered / "zookeeper.json").read_text())["/etc/spark/java-opts"]["content"].split()
+    assert {"-Djdk.lang.Process.launchMechanism=VFORK", "-XX:Tier4InvocationThreshold=1000000"} <= set(defaults)
     entries = json.loads((rendered / "options.json").read_text())
     for path in ("/etc/spark/java-opts", "/etc/spark/without-secrets/java-opts"):
-        assert entries[path]["content"].split() == [mechanism, "-Down=1"]
+        assert entries[path]["content"].split() == [*defaults, "-Down=1"]
 
 
 def test_timeouts_for_a_lost_host_that_have_no_effect_are_omitted(rendered: Path) -> None:

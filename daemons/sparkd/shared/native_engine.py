@@ -23,9 +23,6 @@ LIBRARY_DIRECTORY = "extra-jars"
 LIBRARY_NAME = "libcomet.so"
 #: The Spark minor versions that have a build, from the oldest to the newest.
 SPARK_VERSIONS = tuple(map(to_minor_version, CONNECTORS[CONNECTOR].releases))
-#: Most JVM code of a native job only plans queries and starts tasks, and compiling it takes a third of a short job's CPU time. With these
-#: thresholds, which are 20 times Java's defaults, the optimizing compiler skips that code but still compiles the loops over rows.
-JAVA_OPTIONS = ("-XX:Tier4InvocationThreshold=100000", "-XX:Tier4MinInvocationThreshold=12000", "-XX:Tier4CompileThreshold=300000")
 
 _PLUGIN = "sparkd.comet.NativeEngine"
 #: Unlike spark.plugins, this list is not replaced by a program that has its own plugins.
@@ -44,11 +41,10 @@ def plugin_properties(properties: Mapping[str, str]) -> dict[str, str]:
 
 
 def add_to_environment(environment: Mapping[str, str], spark_home: str) -> dict[str, str]:
-    """Return a JVM's environment with the engine last on its class path and library path, and with JAVA_OPTIONS for spark-submit."""
+    """Return a JVM's environment with the engine last on its class path and library path."""
     added = {"SPARK_DIST_CLASSPATH": f"{spark_home}/{JAR}", "LD_LIBRARY_PATH": f"{spark_home}/{LIBRARY_DIRECTORY}"}
     paths = {name: ":".join(filter(None, (environment.get(name), path))) for name, path in added.items()}
-    submit_options = " ".join((*JAVA_OPTIONS, environment.get("SPARK_SUBMIT_OPTS", ""))).strip()
-    return {**environment, **paths, "SPARK_SUBMIT_OPTS": submit_options}
+    return {**environment, **paths}
 
 
 def spark_version_problem(version: str, installed: Collection[str]) -> str:

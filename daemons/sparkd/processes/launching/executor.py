@@ -66,8 +66,7 @@ def build_executor_launch(
         environment[SECRET_VARIABLE] = place.auth_secret
     if library:
         environment[java.LIBRARY_PATH] = library
-    is_native = native_engine.EXECUTOR_VARIABLE in command.environment
-    if is_native:
+    if native_engine.EXECUTOR_VARIABLE in command.environment:
         require_native_engine(place)
         environment = native_engine.add_to_environment(environment, place.spark_home)
     values = {"EXECUTOR_ID": ref.number, "HOSTNAME": place.host, "CORES": cores, "APP_ID": ref.owner, "RESOURCE_PROFILE_ID": profile_id}
@@ -86,7 +85,6 @@ def build_executor_launch(
     # The jar sets this property itself only when Hadoop opens a FileSystem, but a task may use a FileContext first.
     defaults.append("-Dsparkd.writes.local-fs=sparkd.writes.ExclusiveLocalFs")
     defaults += [] if place.check_local_writes else ["-Dspark.sparkd.checkLocalWrites=false"]
-    defaults += native_engine.JAVA_OPTIONS if is_native else ()
     filled = Command(
         command.main_class,
         (*(placeholders.get(text, text) for text in command.arguments), *more),

@@ -32,7 +32,16 @@ WAREHOUSE_KEY = "spark.sql.warehouse.dir"
 JAVA_OPTS_FILE = "java-opts"
 #: By default, a JVM starts processes through lib/jspawnhelper, which rejects the running JVM after a Java update. VFORK needs no helper.
 #: Java 25 deprecates VFORK in favor of FORK, but FORK copies the heap's page tables, and Hadoop runs chmod for each local file.
-JAVA_OPTS = "-Djdk.lang.Process.launchMechanism=VFORK\n"
+_LAUNCH_MECHANISM = "-Djdk.lang.Process.launchMechanism=VFORK"
+#: Most of Spark's code only plans queries and starts tasks, and optimizing that code takes a third of a short job's CPU time. With these
+#: thresholds, Java's optimizing compiler skips that code, but still compiles the loops over rows within their first million rows.
+_COMPILER_THRESHOLDS = (
+    "-XX:Tier4InvocationThreshold=1000000",
+    "-XX:Tier4MinInvocationThreshold=120000",
+    "-XX:Tier4CompileThreshold=3000000",
+    "-XX:Tier4BackEdgeThreshold=1000000",
+)
+JAVA_OPTS = "".join(f"{option}\n" for option in (_LAUNCH_MECHANISM, *_COMPILER_THRESHOLDS))
 
 JWS_FILTER = "org.apache.spark.ui.JWSFilter"
 #: spark-env.sh normally sets a variable only if it is not set yet. The variables matched here are already set in every login session or

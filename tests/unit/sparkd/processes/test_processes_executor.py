@@ -22,7 +22,7 @@ from sparkd.processes.launching.launch import LaunchContext, LaunchError
 from sparkd.rpc.spark import codec
 from sparkd.rpc.spark.messages import Command
 from sparkd.rpc.suid.lines import SparkVersions
-from sparkd.shared import native_engine, writes_jar
+from sparkd.shared import writes_jar
 from sparkd.shared.secret_keys import REDACTION_KEY, build_redaction_pattern
 
 REF = ProcessRef("executor", "app-1", 3)
@@ -314,25 +314,3 @@ def test_a_damaged_record_removes_nothing(tmp_path: Path) -> None:
         scratch.remove_app_directories(layout, "app-1")
         assert (tmp_path / "precious").is_dir()
         (layout.runs_dir / "app-1").mkdir(exist_ok=True)
-
-
-@pytest.mark.parametrize("is_native", [False, True])
-def test_only_native_jvms_get_the_compiler_thresholds_before_their_own_options(place: LaunchContext, is_native: bool) -> None:
-    engine = Path(place.spark_home, native_engine.JAR)
-    engine.parent.mkdir()
-    engine.touch()
-    own_option = "-XX:Tier4CompileThreshold=7"
-    properties = {native_engine.PROPERTY: str(is_native)}
-    executor = Command("Main", (), {native_engine.EXECUTOR_VARIABLE: "1"} if is_native else {}, java_opts=(own_option,))
-    jar_driver = jvm(properties=properties, java_options=(own_option,))
-    python_driver = DriverDescription("python", properties=properties, environment={"SPARK_SUBMIT_OPTS": own_option})
-
-    option_lists = [launch.build_driver_launch(DRIVER, python_driver, place, "/d/job.py").environment["SPARK_SUBMIT_OPTS"].split()]
-    for plan in (
-        build_executor_launch(REF, 0, 1, 512, executor, place, ()),
-        launch.build_driver_launch(DRIVER, jar_driver, place, "/a.jar"),
-    ):
-        option_lists.append([*plan.argv, *split_argument_file(plan.files.get("java.options", ""))])
-    expected = [*native_engine.JAVA_OPTIONS, own_option] if is_native else [own_option]
-    for options in option_lists:
-        assert [option for option in options if option.startswith("-XX:Tier4")] == expected
