@@ -34,7 +34,7 @@ help:
 .PHONY: cluster
 cluster: ## Deploy a secure cluster on three new lab hosts, and run a word count
 	@scripts/lab-security $(INVENTORY) $(SECURE)
-	@$(lab_up)
+	@$(lab_up) --tags all,lab_download
 	@$(stage) "Cluster" $(play) site.yml
 	@$(stage) "Word count" $(play) playbooks/wordcount.yml
 	@$(stage) "Client bundle" $(play) playbooks/client.yml -e client_name=ada
@@ -86,7 +86,7 @@ soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: MINU
 	@case "$(MINUTES)x$(SEED)" in *[!0-9x]* | x* | *x) echo "MINUTES=$(MINUTES) SEED=$(SEED): both values must be whole numbers" >&2; exit 2 ;; esac
 	@case "$(KIND)" in sparkd | apache) ;; *) echo "KIND=$(KIND): the daemon implementation must be sparkd or apache" >&2; exit 2 ;; esac
 	@scripts/lab-security $(INVENTORY) $(SECURE)
-	@$(lab_up)
+	@$(lab_up) --tags all,lab_download
 	@$(stage) "Cluster" $(play) site.yml $(soak_daemons)
 	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml $(soak_daemons) -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
 

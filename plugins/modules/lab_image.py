@@ -90,7 +90,7 @@ def build_image(module: AnsibleModule, podman: Podman, image: str) -> None:
         base_image = f"{REPOSITORY}-base:{image.rsplit(':', 1)[1]}"
         podman("import", str(base), base_image, what="importing the base image")
         podman(
-            "build", "--isolation=chroot", "--network=host", "--pull=never", "--squash-all", *ulimit_args(),
+            "build", "--isolation=chroot", "--network=host", "--pull=never", *ulimit_args(),
             "--label", f"{LABEL_IMAGE}={p['distribution']}", "--build-arg", f"BASE={base_image}", "--tag", image, p["context"],
             what="building the image of the lab's hosts",
         )  # fmt: skip

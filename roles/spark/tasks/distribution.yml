@@ -16,5 +16,8 @@
     checksum: "{{ spark_checksum or _spark_checksums[spark_source][spark_version] | default('') }}"
     path: "{{ spark_local_file or omit }}"
   register: spark_artifact
+  # With this time limit, the role lab starts the download in the background. The cache's lock makes a later download wait for the result.
+  async: "{{ _spark_background_download_s | default(0) }}"
+  poll: 0
   # Check mode also fills the cache, because later tasks need the versions of the jars in the archive.
   check_mode: false
