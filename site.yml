@@ -101,6 +101,7 @@
       ansible.builtin.import_role: {name: ssh_trust, tasks_from: revoke, rolespec_validate: false}
     - name: Install Spark
       ansible.builtin.import_role: {name: spark, rolespec_validate: false}
+      vars: {_spark_builds_in_background: true}
     - name: Install Scala
       ansible.builtin.import_role: {name: scala, rolespec_validate: false}
     - name: Install sparkd
@@ -186,6 +187,16 @@
   tasks:
     - name: Deploy the history servers
       ansible.builtin.import_role: {name: spark_history, rolespec_validate: false}
+
+# The Connect servers use the archives.
+- name: Finish the class data archives
+  hosts: "{{ lookup('spark_ha.standalone.catalogue', 'spark_hosts') }}:!preflight_without_python"
+  strategy: linear
+  gather_facts: false
+  tasks:
+    - name: Wait for the class data archives
+      ansible.builtin.import_role: {name: spark, tasks_from: class_archives, rolespec_validate: false}
+      when: __spark_class_archives | default({}) is changed and not ansible_check_mode
 
 # A cluster without Connect servers skips this play.
 - name: Deploy the Connect servers

@@ -3,6 +3,9 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Sequence
+
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
@@ -36,6 +39,12 @@ options:
     type: list
     elements: str
     default: []
+  wait:
+    description:
+      - If false, the build continues in the background.
+      - The next call waits for that build. If the build has failed, a call with V(true) repeats it and reports the cause.
+    type: bool
+    default: true
 author: spark-ha contributors (!UNKNOWN)
 """
 
@@ -51,11 +60,32 @@ EXAMPLES = r"""
 
 RETURN = r"""
 built:
-  description: The installations whose archive was built, or would be built in check mode.
+  description: The installations whose archive was built, is being built in the background, or would be built in check mode.
   type: list
   elements: str
   returned: always
 """
+
+
+def _needs_build(module: AnsibleModule, java: str, home: str) -> bool:
+    has_new_jars = any(path.startswith(f"{home}/") and path.endswith(".jar") for path in module.params["changed_paths"])
+    return (module.check_mode and has_new_jars) or not archive_build.has_usable_archive(java, home, module.params["conf_dir"])
+
+
+def _build_or_warn(module: AnsibleModule, java: str, homes: Sequence[str]) -> list[str]:
+    """Build the archives, and return the installations whose build succeeded."""
+    built = []
+    for home in homes:
+        try:
+            archive_build.build_class_archive(java, home, module.params["conf_dir"], module.params["python"])
+        except archive_build.BuildError as error:
+            module.warn(
+                f"Jobs start without a class data archive, because its build failed for {home}: {error}. "
+                "Fix the cause and run site.yml again, or set spark_class_archive: false."
+            )
+        else:
+            built.append(home)
+    return built
 
 
 def main() -> None:
@@ -67,23 +97,19 @@ def main() -> None:
             "python": {"type": "str", "required": True},
             "conf_dir": {"type": "str", "required": True},
             "changed_paths": {"type": "list", "elements": "str", "default": []},
+            "wait": {"type": "bool", "default": True},
         },
         supports_check_mode=True,
     )
-    java, conf_dir, built = f"{module.params['java_home']}/bin/java", module.params["conf_dir"], []
-    for home in module.params["homes"]:
-        new_jars = any(path.startswith(f"{home}/") and path.endswith(".jar") for path in module.params["changed_paths"])
-        try:
-            if (module.check_mode and new_jars) or not archive_build.has_usable_archive(java, home, conf_dir):
-                if not module.check_mode:
-                    archive_build.build_class_archive(java, home, conf_dir, module.params["python"])
-                built.append(home)
-        except archive_build.BuildError as error:
-            module.warn(
-                f"Jobs start without a class data archive, because its build failed for {home}: {error}. "
-                "Fix the cause and run site.yml again, or set spark_class_archive: false."
-            )
-    module.exit_json(changed=bool(built), built=built)
+    java = f"{module.params['java_home']}/bin/java"
+    with contextlib.nullcontext() if module.check_mode else archive_build.lock_builds():
+        homes = [home for home in module.params["homes"] if _needs_build(module, java, home)]
+        if homes and not module.check_mode:
+            if module.params["wait"]:
+                homes = _build_or_warn(module, java, homes)
+            else:
+                archive_build.build_in_background(java, homes, module.params["conf_dir"], module.params["python"])
+    module.exit_json(changed=bool(homes), built=homes)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ training job therefore produces only a list of class names. Root then dumps thes
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import io
 import json
 import os
@@ -17,7 +18,7 @@ import signal
 import subprocess
 import tempfile
 import zipfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +26,8 @@ from .. import atomic_files, untrusted_files
 from ..sparkd.shared import class_archive
 
 TIMEOUT_S = 900
+#: Only root can create a file in this directory, so no user can block a build.
+LOCK_FILE = "/run/spark-ha-class-archives.lock"
 _LIST_LIMIT = 32 * 1024 * 1024
 #: Matches the lines of a class list that name a class or a lambda. Other lines could name a file to load a class from.
 _CLASS_LINE = re.compile(r"[\w/$-]+( id: \d+)?|@lambda-(proxy|form-invoker) [\w/$ ()\[\];<>.-]+", re.ASCII)
@@ -34,6 +37,7 @@ from pyspark.sql import SparkSession, functions
 spark = SparkSession.builder.getOrCreate()
 spark.sparkContext.parallelize(range(100), 2).map(lambda number: (number % 7, number)).reduceByKey(max).collect()
 spark.range(1000).selectExpr("id", "id % 7 AS key", "CAST(id AS string) AS text").write.parquet("table")
+spark.read.csv("numbers.csv", header=True, inferSchema=True).groupBy("key").agg(functions.sum("id")).show()
 spark.read.parquet("table").createOrReplaceTempView("numbers")
 totals = spark.sql("SELECT key, COUNT(text) AS size, SUM(id) AS total FROM numbers WHERE id > 1 GROUP BY key ORDER BY key")
 totals.withColumn("label", functions.udf(str)("size")).show()
@@ -46,6 +50,8 @@ _PROPERTIES = (
     "spark.ui.killEnabled=false",
     "spark.sql.execution.pythonUDF.arrow.enabled=false",
 )
+#: A dump only interprets Java code by default. With -Xmixed, Java 25 needs half of the time, and older versions ignore the option.
+_DUMP_OPTIONS = ("-Xshare:dump", "-Xmixed", "-XX:TieredStopAtLevel=1", "-XX:SharedClassListFile=classes")
 
 
 class BuildError(Exception):
@@ -84,9 +90,7 @@ def build_class_archive(java: str, home: str, conf: str, python: str, user: str 
             scratch.chmod(0o755)
             classes = sanitize_class_list(_run_training_job(java, home, python, pwd.getpwnam(user), scratch))
             _write_read_only_file(scratch / "classes", classes.encode())
-            _run_build_step(
-                "java -Xshare:dump", [*_java_command(java, home, "new.jsa"), "-Xshare:dump", "-XX:SharedClassListFile=classes"], scratch, {}
-            )
+            _run_build_step("java -Xshare:dump", [*_java_command(java, home, "new.jsa"), *_DUMP_OPTIONS], scratch, {})
             _verify_archive(java, home, scratch / "new.jsa")
             with (scratch / "new.jsa").open("rb") as file:
                 os.fchmod(file.fileno(), 0o444)
@@ -98,6 +102,32 @@ def build_class_archive(java: str, home: str, conf: str, python: str, user: str 
             untrusted_files.remove_path(path)
     except (OSError, KeyError) as error:
         raise BuildError(str(error)) from error
+
+
+@contextlib.contextmanager
+def lock_builds() -> Iterator[None]:
+    """Wait for the host's running build. The lock lasts until this process and its forks have left the block. Raises OSError."""
+    with open(LOCK_FILE, "w", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+def build_in_background(java: str, homes: Sequence[str], conf: str, python: str) -> None:
+    """Fork a detached process that builds the archives with the lowest priority. A later foreground build reports any failure."""
+    if os.fork():
+        return
+    try:
+        os.setsid()
+        os.nice(19)
+        # ssh waits until every process has closed the module's streams.
+        null = os.open(os.devnull, os.O_RDWR)
+        for descriptor in range(3):
+            os.dup2(null, descriptor)
+        for home in homes:
+            with contextlib.suppress(BuildError):
+                build_class_archive(java, home, conf, python)
+    finally:
+        os._exit(0)
 
 
 def has_usable_archive(java: str, home: str, conf: str) -> bool:
@@ -130,6 +160,7 @@ def _run_training_job(java: str, home: str, python: str, account: pwd.struct_pas
     work.mkdir(0o700)
     loaded.touch(0o600)
     (work / "training.py").write_text(TRAINING)
+    (work / "numbers.csv").write_text("key,id\na,1\n")
     # PySpark imports optional packages such as NumPy. -S hides the installed packages, which may be broken or incompatible.
     (work / "python").write_text(f'#!/bin/sh\nexec {shlex.quote(python)} -S "$@"\n')
     (work / "python").chmod(0o700)

@@ -61,15 +61,5 @@
   when: __spark_connectors is defined
   tags: [spark_configure]
 
-- name: Build the class data archives, which takes about a minute after a change of Java, Spark or the extra jars
-  become: true
-  class_archives:
-    homes: >-
-      {{ [_spark_version_dir]
-         + (_spark_extra_versions if _spark_has_extra_versions else []) | map('regex_replace', '^', spark_install_root ~ '/spark-') }}
-    java_home: "{{ cluster_option.spark_environment.JAVA_HOME | default(cluster_java_home, true) }}"
-    python: "{{ cluster_python }}"
-    conf_dir: "{{ spark_conf_dir }}"
-    changed_paths: "{{ __spark_configuration.paths | default([]) }}"
-  when: cluster_option.spark_class_archive
-  tags: [spark_install, spark_configure]
+- name: Build the class data archives
+  ansible.builtin.import_tasks: class_archives.yml

@@ -34,3 +34,6 @@ _spark_rest_endpoints: >-
 _spark_deferred: >-
   {{ [spark_conf_dir ~ '/spark-env.sh', spark_conf_dir ~ '/spark-env-secrets.sh', spark_conf_dir ~ '/daemon-secrets.opts']
      if (__preflight_host.facts.daemons | default({})).values() | reject('eq', spark_daemons) | list else [] }}
+
+# site.yml sets _spark_builds_in_background, and waits for the class data archives in a later play.
+_spark_waits_for_archives: "{{ not _spark_builds_in_background | default(false) }}"

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import zipfile
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -165,19 +166,48 @@ def test_the_training_job_is_unprivileged_and_supplies_only_class_names(other_us
     assert [(state.st_uid, state.st_mode & 0o777) for state in states] == [(0, 0o755), *[(0, 0o444)] * 3]
 
 
-def test_the_module_builds_once_and_only_warns_about_problems(
-    host: Installation, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr(class_archives.AnsibleModule, "warn", lambda _, text: warnings.append(text))
+@pytest.fixture
+def warnings(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    texts: list[str] = []
+    monkeypatch.setattr(class_archives.AnsibleModule, "warn", lambda _, text: texts.append(text))
+    return texts
 
-    def changed(**more: Any) -> bool:
+
+@pytest.fixture
+def changed(host: Installation, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Callable[..., bool]:
+    """A function that runs the module, and returns whether it reported a change."""
+    monkeypatch.setattr(archive_build, "LOCK_FILE", str(host.root / "lock"))
+
+    def run_module(**more: Any) -> bool:
         arguments = {"homes": [host.home], "java_home": str(host.root / "jdk"), "python": "python3", "conf_dir": host.conf}
         with patch_module_args(arguments | more), pytest.raises(SystemExit) as ended:
             class_archives.main()
         assert ended.value.code == 0
         return bool(json.loads(capsys.readouterr().out)["changed"])
 
+    return run_module
+
+
+# Other tests have left threads in this process. The module's own process has none.
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
+@pytest.mark.parametrize("succeeds", [True, False])
+def test_the_next_call_waits_for_a_background_build_and_reports_its_failure(
+    host: Installation, changed: Callable[..., bool], warnings: list[str], succeeds: bool
+) -> None:
+    gate = host.root / "gate"
+    training = TRAINING if succeeds else "echo OutOfMemoryError >&2; exit 3"
+    write(Path(host.home, "bin/spark-submit"), f"#!/bin/sh\nuntil test -e {gate}; do sleep 0.05; done\n{training}")
+    assert changed(wait=False)
+    assert not class_archive.has_current_archive(host.java, host.home, host.conf)
+    gate.touch()
+    assert not changed()
+    assert class_archive.has_current_archive(host.java, host.home, host.conf) == succeeds
+    assert ["exited with code 3: OutOfMemoryError" in text for text in warnings] == ([] if succeeds else [True])
+
+
+def test_the_module_builds_once_and_only_warns_about_problems(
+    host: Installation, changed: Callable[..., bool], warnings: list[str]
+) -> None:
     assert [changed(_ansible_check_mode=True), changed(), changed(), changed(_ansible_check_mode=True)] == [True, True, False, False]
     assert changed(_ansible_check_mode=True, changed_paths=[f"{host.home}/jars/extra.jar"])
     assert not warnings
