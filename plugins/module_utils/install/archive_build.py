@@ -50,7 +50,7 @@ _PROPERTIES = (
     "spark.ui.killEnabled=false",
     "spark.sql.execution.pythonUDF.arrow.enabled=false",
 )
-#: A dump only interprets Java code by default. With -Xmixed, Java 25 needs half of the time, and older versions ignore the option.
+#: A dump only interprets Java code by default. With -Xmixed, Java 25 also compiles that code, and Java 17 ignores the option.
 _DUMP_OPTIONS = ("-Xshare:dump", "-Xmixed", "-XX:TieredStopAtLevel=1", "-XX:SharedClassListFile=classes")
 
 
