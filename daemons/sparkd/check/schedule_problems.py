@@ -29,8 +29,8 @@ def find_problems_of_schedule(name: str, schedules: Sequence[Row]) -> list[Probl
 
 
 def find_nonfatal_failure_notes(name: str, schedules: Sequence[Row]) -> list[str]:
-    """Return the sentences about one schedule's failures that do not fail the check. A leader of 0.7.0 reports none."""
-    return next((list(schedule.get("notes", ())) for schedule in schedules if schedule["name"] == name), [])
+    """Return the sentences about one schedule's failures that do not fail the check."""
+    return next((list(schedule["notes"]) for schedule in schedules if schedule["name"] == name), [])
 
 
 def _parse_problem(problem: Row) -> Problem:

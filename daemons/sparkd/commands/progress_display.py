@@ -39,7 +39,7 @@ class ProgressDisplay:
         return TERMINAL_POLL_S if self._line.on_terminal else math.inf
 
     def print_web_ui_link(self) -> None:
-        """Report the URL of the job's page, unless the leader is too old to provide it."""
+        """Report the URL of the job's page, unless the request for it fails."""
         job = self._client.progress([self._id], wait_s=0).get(self._id)
         if job:
             print_stderr_if_open(f"{self._id} web UI: {job['url']}")

@@ -81,7 +81,7 @@ def _describe_accepted_request(args: argparse.Namespace, accepted: Row) -> str:
 
 def _select_requested_runs(row: Row, accepted: Row) -> list[Row]:
     """Return the runs of a request that a schedule's history lists, oldest first."""
-    return [run for run in reversed(row["runs"]) if run.get("request") == accepted["request"]]
+    return [run for run in reversed(row["runs"]) if run["request"] == accepted["request"]]
 
 
 def _find_skipped_runs(row: Row, accepted: Row) -> Row | None:

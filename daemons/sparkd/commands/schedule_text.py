@@ -1,7 +1,4 @@
-"""Formats the leader's responses about schedules for the command line. No I/O.
-
-A leader of 0.7.0 omits the fields about versions, measurements, failures and backfills, so these are read with a default.
-"""
+"""Formats the leader's responses about schedules for the command line. No I/O."""
 
 from __future__ import annotations
 
@@ -63,8 +60,8 @@ def _format_last_result(row: Row) -> str:
 def _format_schedule_notes(row: Row) -> list[str]:
     """Return a schedule's problems, failures and backfills, and the reason for a wait unless a problem includes it."""
     notes = [f"{problem['message']}; {problem['fix']}" for problem in row["problems"]]
-    notes += row.get("notes", ())
-    notes += [_describe_backfill(row["name"], backfill) for backfill in row.get("backfills", ())]
+    notes += row["notes"]
+    notes += [_describe_backfill(row["name"], backfill) for backfill in row["backfills"]]
     if row["reason"] and not any(row["reason"] in note for note in notes):
         verb = "is blocked" if row["state"] == "BLOCKED" else "waits"
         notes.append(f"the schedule {row['name']} {verb}: {row['reason']}")
@@ -88,15 +85,15 @@ def format_schedule_details(row: Row) -> list[str]:
     """Return a schedule's fields, its submission, its notes and its history."""
     from ..schedules.submission import format_cli_option
 
-    settings = row.get("settings", {})
+    settings = row["settings"]
     fields = {
         "name": row["name"],
         "state": row["state"],
         "expression": row["cron"],
         "time zone": row["time_zone"],
         "options": "" if settings else " ".join(" ".join(format_cli_option(*option)) for option in row["options"].items()),
-        "version": row.get("version", ""),
-        "notify": row.get("notify", ""),
+        "version": row["version"],
+        "notify": row["notify"],
         "owner": row["owner"],
         "submitted by": row["submitted_by"],
         "submitted": format_local_time(row["deployed_ms"]),
@@ -125,7 +122,7 @@ def _format_ledger(ranges: Sequence[Row]) -> list[str]:
 
 
 def _format_run_cells(run: Row) -> tuple[str, ...]:
-    duration = "" if run.get("duration_ms") is None else format_duration(run["duration_ms"])
+    duration = "" if run["duration_ms"] is None else format_duration(run["duration_ms"])
     ended = format_local_time(run["ended_ms"])
     return (
         run["scheduled_time"],
@@ -134,7 +131,7 @@ def _format_run_cells(run: Row) -> tuple[str, ...]:
         ended,
         duration,
         _format_peak_memory(run),
-        run.get("version", ""),
+        run["version"],
         _format_run_note(run),
     )
 
@@ -142,7 +139,7 @@ def _format_run_cells(run: Row) -> tuple[str, ...]:
 def _format_peak_memory(run: Row) -> str:
     peaks = []
     for process in ("driver", "executor"):
-        if peak := run.get(f"{process}_memory"):
+        if peak := run[f"{process}_memory"]:
             limit = f" of {peak['limit_mb']}" if peak["limit_mb"] else ""
             peaks.append(f"{process} {peak['used_mb']}{limit} MiB")
     return ", ".join(peaks)
@@ -167,7 +164,7 @@ def _describe_active_runs(row: Row) -> list[str]:
 def describe_pause(row: Row) -> list[str]:
     """Return the result of a pause, with the runs that continue."""
     lines = [f"The schedule {row['name']} is paused.", *_describe_active_runs(row)]
-    if row.get("backfills"):
+    if row["backfills"]:
         lines.append(f"Its queued runs still start. To cancel them, run: sparkd schedule cancel {row['name']}")
     return lines
 
@@ -236,7 +233,7 @@ def _describe_omitted_ranges(row: Row) -> list[str]:
 
 def describe_changes(row: Row) -> list[str]:
     """Return one line for each setting that an update adds, removes or changes."""
-    if row["created"] or "changes" not in row:
+    if row["created"]:
         return []
     return [f"  {_describe_change(change)}" for change in row["changes"]] or ["  no changes"]
 

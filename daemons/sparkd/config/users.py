@@ -27,7 +27,6 @@ from .files import FILE_LIMIT, FileProblem, read_private_bytes
 log = logging.getLogger(__name__)
 
 REMOVED = "::removed"
-#: This prefix replaces a separate field, which masters of 0.7.0 would read as a part of SECRET. They ignore an unknown grant.
 _MANAGES = "manages="
 _HASH = r"\$2[aby]\$(?:0[4-9]|[12][0-9]|3[01])\$[./A-Za-z0-9]{53}"
 _LINE = re.compile(rf"([^:]+):({_HASH}|):({'|'.join(Role)})(?::([^:]+):([^:]*):([^:]*):(.+)|:([0-9a-f]+))?")

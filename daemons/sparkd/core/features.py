@@ -3,7 +3,7 @@
 A daemon ignores the fields that it does not know. Each feature that an older daemon would ignore therefore has a row in FEATURES. The
 leader rejects its use while a standby lacks it, and starts a driver that needs it only on a worker that has it.
 
-Every supported master has all features up to SCHEDULES, but must announce them to a leader of 0.7.0. The workers' features also keep
+Every supported master has all features up to NATIVE, but must announce them to a leader of 0.8.0. The workers' features also keep
 drivers off Apache's workers, and off hosts without a contact directory.
 """
 
@@ -21,7 +21,7 @@ JOB_OPTIONS = "job-options"
 DEFAULTS = "defaults"
 DISCONNECT_TIMEOUTS = "disconnect-timeouts"
 SCHEDULES = "schedules"
-#: A worker announces this feature if it reports the standbys that lack it.
+#: A leader of 0.8.0 also requires this announcement from the workers.
 BACKFILLS = "backfills"
 NATIVE = "native"
 #: A master enforces the rule in writes.py. A worker announces this feature if it reports the writes of its drivers.

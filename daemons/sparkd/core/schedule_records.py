@@ -18,7 +18,7 @@ REQUEST_PREFIX = "schedule:"
 #: The result of `effective_record_kind` for a schedule.
 KIND = "schedule"
 TIME_VARIABLE = "SPARKD_SCHEDULED_TIME"
-#: The client stores the project's commit in this variable, because a master of 0.7.0 would reject or drop a new field.
+#: The client stores the project's commit in this variable of the job's environment.
 COMMIT_VARIABLE = "SPARKD_GIT_COMMIT"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 

@@ -84,7 +84,7 @@ def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
 
 
 def _parse_native_engine_flag(body: Mapping[str, Json]) -> dict[str, str]:
-    """Return the property for the field `native`. The field exists because an older leader rejects it, but would ignore the property."""
+    """Return the property for the field `native`."""
     if not _decode_field(bool, body.get("native", False), "native"):
         return {}
     if body["kind"] == "command":

@@ -189,7 +189,7 @@ class ScheduleRoutes:
             name,
             expression,
             zone,
-            placeholders.sync_date_formats_flag(body["description"]),
+            placeholders.without_date_formats_flag(body["description"]),
             uploads=description.uploads,
             single_copy=body.get("single_copy") is True,
             owner=description.owner,

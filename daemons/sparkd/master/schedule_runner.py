@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
@@ -34,7 +34,7 @@ from ..settings import MasterSettings
 from ..uploads.claims import owner_quota_bytes
 from ..util.clock import seconds_since_boot, unix_time_ms
 from .notifications import Notifications
-from .options import UnsupportedOption, reject_if_any_master_too_old, require_backfill_support, require_master_feature
+from .options import UnsupportedOption, require_master_feature
 from .owners import Owners
 
 #: Seconds between two checks for due occurrences.
@@ -221,31 +221,21 @@ class Schedules:
 
     # Requests
 
-    def _require_backfill_support(self, usage: str) -> None:
-        """Reject a request that a master of 0.7.0 would ignore after a failover. `usage` names the option."""
-        master = self._master
-        with _reject_unsupported_option():
-            require_backfill_support(usage, master.settings, master.masters(), self._build_schedule_context().cluster.workers.values())
-
     def _require_ledger_support(self, usage: str) -> None:
         """Reject a request that a master of 0.8.0 would ignore after a failover. `usage` names the option."""
-        with _reject_unsupported_option():
+        try:
             require_master_feature(LEDGERS, usage, self._master.masters(), self._build_schedule_context().cluster.workers.values())
+        except UnsupportedOption as error:
+            raise ScheduleError(409, str(error)) from None
 
     def validate(self, requested: Schedule) -> str:
         """Reject a schedule that the leader cannot store or run now. Return a warning about the job, or ""."""
         context = self._build_schedule_context()
         cluster, settings = context.cluster, self._master.settings
-        with _reject_unsupported_option():
-            reject_if_any_master_too_old("the schedule", self._master.masters(), cluster.workers.values())
-        if placeholders.FORMATS_FIELD in requested.submission:
-            self._require_backfill_support(placeholders.FORMATS_USAGE)
         if placeholders.has_offset_in_hours(placeholders.submission_arguments(requested.submission)):
             self._require_ledger_support(placeholders.HOURS_USAGE)
-        if requested.notify:
-            self._require_backfill_support("--notify")
-            if why := notifications.destination_name_error(requested.notify, context.destinations):
-                raise ScheduleError(400, why)
+        if requested.notify and (why := notifications.destination_name_error(requested.notify, context.destinations)):
+            raise ScheduleError(400, why)
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and run_as_user_name(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))
@@ -387,8 +377,6 @@ class Schedules:
 
         That run also passes through the queue, so that the next leader finds it if this leader fails before it has recorded the start.
         """
-        if request.arguments:
-            self._require_backfill_support("the arguments of a run")
         if placeholders.has_offset_in_hours(request.arguments):
             self._require_ledger_support(placeholders.HOURS_USAGE)
         submitted_by = audit.current_actor().display_name
@@ -409,7 +397,6 @@ class Schedules:
         if not obstacle and len(times) == 1:
             self._store_schedule(queued, context)
             return await self._start_single_run(schedule.name, request, description, first)
-        self._require_backfill_support(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
         answer = self._master.check_submission(description)
         if not answer.ok:
             raise ScheduleError(409, answer.message)
@@ -430,14 +417,6 @@ class Schedules:
             await self._commit_schedule_change(backfills.withdraw_request(schedule, request), context)
             raise ScheduleError(429 if answer.full else 409, answer.message)
         return answer.warning
-
-
-@contextlib.contextmanager
-def _reject_unsupported_option() -> Iterator[None]:
-    try:
-        yield
-    except UnsupportedOption as error:
-        raise ScheduleError(409, str(error)) from None
 
 
 def _parse_job_description(schedule: Schedule) -> DriverDescription:

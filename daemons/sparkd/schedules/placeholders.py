@@ -11,9 +11,6 @@ from functools import lru_cache
 from ..core.values import Json
 from . import cron
 
-#: This field of a submission makes a master of 0.7.0 reject the job. That master would pass an offset or a format as plain text.
-FORMATS_FIELD = "date_formats"
-FORMATS_USAGE = "a placeholder's offset or format"
 HOURS_USAGE = "a placeholder's offset in hours"
 
 _PLACEHOLDER = re.compile(r"\{scheduled_(?P<kind>date|time)(?:(?P<offset>[+-][0-9]{1,3})(?P<hours>h)?)?(?::(?P<format>[ -z]{1,100}))?\}")
@@ -78,16 +75,12 @@ def submission_arguments(submission: Mapping[str, Json]) -> list[str]:
     return [str(argument) for field in ("argv", "arguments") for argument in submission.get(field, ())]
 
 
-def sync_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
-    """Return a submission that has FORMATS_FIELD if, and only if, a placeholder in its arguments has an offset or a format."""
-    arguments = " ".join(submission_arguments(submission))
-    has_formats = any(match["offset"] or match["format"] for match in _PLACEHOLDER.finditer(arguments))
-    return {**submission, FORMATS_FIELD: True} if has_formats else without_date_formats_flag(submission)
-
-
 def without_date_formats_flag(submission: Mapping[str, Json]) -> dict[str, Json]:
-    """Return a submission without FORMATS_FIELD, which is not a part of a driver's description."""
-    return {name: value for name, value in submission.items() if name != FORMATS_FIELD}
+    """Return a submission without the field `date_formats`, which is not a part of a driver's description.
+
+    Stored by 0.8.0 or earlier: that field, which a client of 0.8.0 also sends.
+    """
+    return {name: value for name, value in submission.items() if name != "date_formats"}
 
 
 def fill_placeholders(arguments: Iterable[str], expression: str, zone: str, scheduled_s: int) -> tuple[str, ...]:

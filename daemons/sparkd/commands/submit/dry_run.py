@@ -80,7 +80,7 @@ def check_job_with_leader(client: Client, description: Mapping[str, object], is_
     try:
         response = client.call("POST", "/dry-run", {"description": description})
     except Refused as error:
-        if not _predicts_rejection(error):
+        if error.status >= 500:
             print_stderr_if_open(f"sparkd submit: The job's queue and size were not checked: {error}")
         elif is_scheduled:  # The schedule's own dry run follows, and determines the exit code.
             print_stderr_if_open(f"sparkd submit: warning: The leader would reject the job: {error}")
@@ -91,13 +91,6 @@ def check_job_with_leader(client: Client, description: Mapping[str, object], is_
         print_stderr_if_open(f"sparkd submit: warning: {response['warning']}")
     if response.get("note"):
         print_stderr_if_open(f"sparkd submit: {response['note']}")
-
-
-def _predicts_rejection(error: Refused) -> bool:
-    """Return whether the error of a dry run also applies to the submission."""
-    # A leader without the route responds with 404 or 405, or with this text if the client is a submitter.
-    lacks_route = error.status in (404, 405) or str(error.body.get("error", "")).startswith("This request is not available to")
-    return error.status < 500 and not lacks_route
 
 
 def _redacted_property_value(key: str, properties: Mapping[str, str]) -> str:

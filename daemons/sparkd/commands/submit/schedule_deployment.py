@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ...client.rest import ClientError, Refused, Unsupported
+from ...client.rest import ClientError, Refused
 from ...client.uploads import Uploads
 from ...core.schedule_records import COMMIT_VARIABLE, validate_schedule_name
 from ...core.values import DriverDescription
@@ -74,9 +74,9 @@ def show_dry_run(options: SubmitOptions, description: Mapping[str, Any], uploads
     print_stderr_if_open(f"sparkd submit: The schedule {options.name} would run on {', '.join(map(prefix_with_weekday, times))}.")
     try:
         row = _send_schedule(options, description, uploads)
+    except Refused as error:
+        raise ClientError(f"The leader would reject the schedule: {error}") from None
     except ClientError as error:
-        if isinstance(error, Refused) and not isinstance(error, Unsupported):
-            raise ClientError(f"The leader would reject the schedule: {error}") from None
         print_stderr_if_open(f"sparkd submit: warning: The schedule was not compared with the stored one: {error}")
         return 0
     print_stderr_if_open(f"sparkd submit: The schedule {options.name} would be {'created' if row['created'] else 'updated'}.")

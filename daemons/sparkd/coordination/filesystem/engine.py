@@ -182,7 +182,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._withdrawn = withdrawn
 
     def masters(self) -> tuple[MasterAddress, ...]:
-        """Return the leader, this master and the other standbys. A standby of 0.7.0 does not publish its address."""
+        """Return the leader, this master and the other standbys."""
         masters: dict[str, MasterAddress] = {}
         for master in filter(None, (self._leader, self._me, *self._standbys.running_standbys)):
             masters.setdefault(master.url, master)

@@ -10,7 +10,6 @@ from ...core.cluster import Cluster
 from ...core.crash_loop import is_in_crash_loop
 from ...core.entities import Driver, Worker
 from ...core.expected_workers import ListedWorker, missing_hosts, select_in_service_workers
-from ...core.features import BACKFILLS
 from ...core.states import DriverState, WorkerState
 from ...core.values import SCHEDULE_VARIABLE
 from ...schedules.status import Run, Status
@@ -209,12 +208,8 @@ def _to_listed_worker(worker: Worker) -> ListedWorker:
 
 
 def _expected_master_count(workers: Iterable[Worker]) -> int:
-    """Return the number of masters that all connected workers expect, or 0.
-
-    Older standbys do not count, because the leader may not list them. Only a worker with the feature BACKFILLS reports such standbys.
-    """
-    reporters = [worker.info for worker in workers if worker.connected and BACKFILLS in worker.info.features]
-    return min(((info.masters or 0) - len(info.standby_features) for info in reporters), default=0)
+    """Return the number of masters that all connected workers expect, or 0. Apache's workers report no number."""
+    return min((worker.info.masters for worker in workers if worker.connected and worker.info.masters), default=0)
 
 
 def _build_missing_masters_item(count: int, expected_count: int) -> Item:

@@ -7,7 +7,6 @@ from sparkd.client.rest import Answer, Client, Refused
 
 TOO_OLD = "m:6066 does not support this request, so the cluster is too old for this client"
 UNKNOWN = {"error": "Unknown endpoint or method. Try GET /sparkd/v1/state, or see docs/reference/rest-api.md."}
-FORBIDDEN = Answer(403, {"error": "This request is not available to ada, who has the role submitter."})
 
 
 def rejection(monkeypatch, responses):
@@ -26,8 +25,3 @@ def test_an_unknown_route_means_that_the_cluster_is_too_old(monkeypatch, status)
 
 def test_an_unknown_id_keeps_its_error(monkeypatch):
     assert str(rejection(monkeypatch, {"/new": Answer(404, {"error": "No such driver."})})) == "No such driver."
-
-
-def test_a_submitter_gets_the_error_only_from_a_master_without_schedules(monkeypatch):
-    assert TOO_OLD in str(rejection(monkeypatch, {"/new": FORBIDDEN, "/schedules": FORBIDDEN}))
-    assert "an operator's token" in str(rejection(monkeypatch, {"/new": FORBIDDEN, "/schedules": Answer(200, {"schedules": []})}))

@@ -14,7 +14,6 @@ from ui_harness import FakeMaster, FakeStderr, UiHarness
 from ui_reading import page, request, row, ui_session, visible
 
 from sparkd.core import events
-from sparkd.core.features import BACKFILLS
 from sparkd.core.values import ApplicationDescription, ResourceProfile
 from sparkd.http import search
 from sparkd.http.log_relay import Tail
@@ -157,11 +156,11 @@ async def test_an_unreadable_workers_file_does_not_break_the_page(harness: UiHar
 
 @pytest.mark.parametrize(
     ("changes", "expected"),
-    [({}, ["missing"]), ({"masters": 2}, []), ({"standby_features": {"old:7077": ()}}, []), ({"features": ()}, [])],
+    [({}, ["missing"]), ({"masters": 2}, []), ({"standby_features": {"old:7077": ()}}, ["missing"]), ({"masters": None}, [])],
 )
-async def test_a_lost_standby_is_listed_but_an_older_standby_is_not(harness: UiHarness, changes: dict, expected: list[str]) -> None:
+async def test_a_lost_standby_is_listed(harness: UiHarness, changes: dict, expected: list[str]) -> None:
     (worker,) = harness.cluster.workers.values()
-    harness.handle(events.WorkerRegistered(replace(worker.info, **{"masters": 3, "features": (BACKFILLS,), **changes})))
+    harness.handle(events.WorkerRegistered(replace(worker.info, **{"masters": 3, **changes})))
     assert listed(await overview(FakeMaster(harness))) == expected
 
 

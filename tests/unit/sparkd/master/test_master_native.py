@@ -1,12 +1,11 @@
-"""The leader admits a native job only if no daemon would ignore the option, and divides the job's computed memory."""
+"""The leader admits a native job only if all workers can run it, and divides the job's computed memory."""
 
 from dataclasses import replace
 
 import pytest
-from master_harness import MasterHarness, engine_of
+from master_harness import MasterHarness
 
 from sparkd.config.precedence import inherit_cluster_defaults
-from sparkd.coordination.api import MasterAddress
 from sparkd.core import computed_executors, features, memory_limits, sizes
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.values import WorkerInfo
@@ -16,7 +15,6 @@ from sparkd.shared import native_engine
 NATIVE = {native_engine.PROPERTY: "true"}
 JOB = parse_description({"kind": "python", "resource": "/job.py", "native": True})
 WORKER = WorkerInfo("w", "host-1", 1, 1, 1, spark_lines=("4.1",), features=features.WORKER_FEATURES)
-OLD_MASTER_FEATURES = tuple(name for name in features.MASTER_FEATURES if name != features.NATIVE)
 
 
 def computed_defaults(cores=1, heap_mb=1747):
@@ -46,7 +44,6 @@ def computed_defaults(cores=1, heap_mb=1747):
             "",
             "The worker on host-1 does not support --native",
         ),
-        (replace(WORKER, standby_features={"old:7077": OLD_MASTER_FEATURES}), "", "old:7077 runs an older sparkd"),
     ],
 )
 async def test_a_native_job_needs_suitable_workers(worker, version, error):
@@ -57,13 +54,6 @@ async def test_a_native_job_needs_suitable_workers(worker, version, error):
         assert answer.ok == (not error)
         assert error in answer.message
         assert (await master.submit(replace(JOB, properties={}))).ok
-
-
-async def test_an_older_standby_blocks_a_native_job(monkeypatch):
-    async with MasterHarness().in_use() as harness:
-        master = await harness.leading()
-        monkeypatch.setattr(engine_of(master), "masters", lambda: (MasterAddress("old", 7077, features=OLD_MASTER_FEATURES),))
-        assert "would ignore --native" in (await master.submit(JOB)).message
 
 
 async def test_a_completed_driver_is_still_native():

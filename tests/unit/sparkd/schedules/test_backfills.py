@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import threading
-from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -13,8 +12,6 @@ from schedule_world import ADA, OLGA, rejection, time_of
 
 from sparkd.client import rest
 from sparkd.commands import schedule_runs
-from sparkd.coordination.api import MasterAddress
-from sparkd.core.features import BACKFILLS, MASTER_FEATURES
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.values import Policy, Queue
 from sparkd.schedules import backfills, history, ledger
@@ -174,25 +171,6 @@ def test_the_queue_has_limits(world):
     assert "1001 queued runs" in rejection(lambda: queue(world, DECEMBER[0]), 409)
     world.client().cancel_schedule_runs("nightly")
     assert "shorter arguments" in rejection(lambda: queue(world, TEN_DAYS, arguments=["x" * backfills.MAX_QUEUE_BYTES]), 409)
-
-
-@pytest.mark.parametrize("source", ["election", "worker", "old worker"])
-def test_a_standby_of_the_previous_release_prevents_only_the_new_features(world, source, monkeypatch):
-    features = tuple(feature for feature in MASTER_FEATURES if feature != BACKFILLS)
-    if source == "election":
-        monkeypatch.setattr(world.leader._engine, "masters", lambda: (MasterAddress("old", 7077, features=features),))
-    elif source == "worker":
-        world.register(standby_features={"old:7077": features})
-    else:
-        settings = world.leader.settings
-        monkeypatch.setattr(world.leader, "settings", replace(settings, recovery=replace(settings.recovery, mode="FILESYSTEM")))
-        world.register(masters=2, features=tuple(feature for feature in world.worker.features if feature != BACKFILLS))
-    world.deploy()
-    assert "a backfill" in rejection(lambda: queue(world, TEN_DAYS), 409)
-    assert "arguments" in rejection(lambda: queue(world, arguments=["x"]), 409)
-    assert "offset or format" in rejection(lambda: world.deploy(argv=["load", "{scheduled_date-1}"]), 409)
-    driver_id = queue(world)["id"]
-    assert driver_id in rejection(lambda: queue(world, DECEMBER[0]), 409)
 
 
 # Failures

@@ -13,11 +13,8 @@ from schedule_world import JOB, NIGHTLY, time_of
 from webhooks import SECRET, Webhook, write_urls
 
 from sparkd.client import Refused
-from sparkd.coordination.api import MasterAddress
-from sparkd.core.features import BACKFILLS, MASTER_FEATURES
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.values import Policy, Queue
-from sparkd.http import api
 from sparkd.master import notifications
 from sparkd.util import tls
 
@@ -365,22 +362,3 @@ def test_the_leader_does_not_repeat_a_url_that_is_sent_as_a_name(world, hook):
     with pytest.raises(Refused, match="not the URL itself") as rejection:
         deploy(world, notify=hook.url)
     assert SECRET not in str(rejection.value)
-
-
-def test_notifications_are_rejected_while_an_older_master_could_lead(world, monkeypatch):
-    features = tuple(feature for feature in MASTER_FEATURES if feature != BACKFILLS)
-    monkeypatch.setattr(world.leader._engine, "masters", lambda: (MasterAddress("old", 7077, features=features),))
-    with pytest.raises(Refused, match="would ignore --notify"):
-        deploy(world)
-    assert deploy(world, notify="")["created"]
-
-
-def test_an_older_leader_gets_the_field_only_if_it_is_set(world, monkeypatch):
-    read_body = api._Api._read_json_body
-    monkeypatch.setattr(
-        api._Api, "_read_json_body", lambda self, request, known, *more: read_body(self, request, known - {"notify"}, *more)
-    )
-    world.fail_over()
-    with pytest.raises(Refused, match="does not support --notify"):
-        deploy(world)
-    assert deploy(world, notify="")["created"]

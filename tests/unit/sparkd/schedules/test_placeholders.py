@@ -9,7 +9,6 @@ from hypothesis import strategies as st
 from schedule_world import JOB
 
 from sparkd.core import events
-from sparkd.http.descriptions import BadDescription, parse_description
 from sparkd.schedules import placeholders
 
 #: The occurrence on the day after the clocks went forward.
@@ -82,14 +81,17 @@ def test_no_accepted_argument_keeps_the_start_of_a_placeholder(parts):
         assert "{scheduled_date" not in placeholders.fill_placeholders([argument], *OCCURRENCE)[0]
 
 
-def test_a_master_that_knows_no_formats_rejects_the_stored_job(world):
-    world.deploy(argv=["load", "{scheduled_date-1:%Y%m%d}"])
+def test_the_date_formats_flag_of_the_previous_release_has_no_effect(world):
+    argv = ["load", "{scheduled_date-1:%Y%m%d}"]
+    world.deploy(argv=argv, date_formats=True)
+    schedule = world.leader.cluster().schedules["nightly"]
+    assert "date_formats" not in schedule.submission
+
+    stored = replace(schedule, submission={**schedule.submission, "date_formats": True})
+    world.post_event(events.ChangeSchedule("nightly", stored))
     world.at("02:00")
     assert world.drivers()[0].description.argv == ("load", "20261231")
-    with pytest.raises(BadDescription):
-        parse_description(dict(world.leader.cluster().schedules["nightly"].submission))
-    world.deploy()
-    assert parse_description(dict(world.leader.cluster().schedules["nightly"].submission)).argv == tuple(JOB["argv"])
+    assert world.deploy(argv=argv)["changes"] == []
 
 
 def test_a_stored_near_miss_keeps_running_and_fails_the_schedules_check(world):

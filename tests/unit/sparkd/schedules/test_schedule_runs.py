@@ -7,9 +7,7 @@ import pytest
 from polling import until
 from schedule_world import JOB, rejection, time_of
 
-from sparkd.coordination.api import MasterAddress
 from sparkd.core import events
-from sparkd.core.features import MASTER_FEATURES, SCHEDULES
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.values import Policy, Queue
 from sparkd.master import schedule_runner
@@ -192,20 +190,6 @@ def test_an_expression_that_cannot_be_evaluated_blocks_only_its_schedule(world, 
     assert world.problems("broken") == {"schedule_blocked": True}
     assert "cannot be resumed" in rejection(lambda: world.client().resume_schedule("broken"), 409)
     assert world.deploy(name="broken")["state"] == "ACTIVE"
-
-
-@pytest.mark.parametrize("source", ["election", "worker"])
-def test_a_standby_without_schedules_prevents_their_creation(world, source, monkeypatch):
-    features = tuple(feature for feature in MASTER_FEATURES if feature != SCHEDULES)
-    if source == "election":
-        monkeypatch.setattr(world.leader._engine, "masters", lambda: (MasterAddress("old", 7077, features=features),))
-    else:
-        world.register(standby_features={"old:7077": features})
-    assert "old:7077" in rejection(world.deploy, 409)
-    assert not world.exists()
-    # Such a standby is older than 0.7.0, so the leader also rejects the options of a job.
-    with_option = JOB | {"disconnect_timeout_s": 120}
-    assert "would ignore timeout_s, disconnect_timeout_s" in rejection(lambda: world.client().submit(with_option, "request"), 409)
 
 
 # Changes
