@@ -237,8 +237,7 @@ class _Api:
 
     async def get_job_defaults(self, _: web.Request) -> web.Response:
         try:
-            # A client of 0.7.0 fails without `older_master`.
-            return json_response({"properties": self.daemon.job_defaults(), "older_master": ""})
+            return json_response({"properties": self.daemon.job_defaults()})
         except FileProblem as problem:
             return error_response(f"The cluster's defaults cannot be used: {problem}", 409)
 
