@@ -10,7 +10,7 @@ from datetime import UTC
 from email.utils import parsedate_to_datetime
 from urllib.parse import urlencode, urlsplit
 
-from ..core import diagnosis, executor_failures
+from ..core import driver_causes
 from ..core.cluster import Cluster
 from ..core.entities import Driver
 from ..core.schedule_records import Result, Schedule, validate_schedule_name
@@ -104,16 +104,8 @@ def describe_failure_cause(result: Result, cluster: Cluster, stderr_cause: str, 
     if driver is None:
         return "The cause is unknown, because the driver is no longer in the cluster's history."
     applications = cluster.applications_of_driver(driver.id)
-    lines = [
-        f"killed by {driver.killed_by}" if driver.killed_by else driver.message,
-        *diagnosis.combine_failure_messages(
-            executor_failures.last_executor_failure_of_driver(driver, applications),
-            stderr_cause,
-            cluster.job_heap_sizes_mb(driver, applications),
-        ),
-        exception,
-    ]
-    return "\n".join(filter(None, lines))
+    causes = driver_causes.list_causes(driver, applications, stderr_cause, cluster.job_heap_sizes_mb(driver, applications))
+    return "\n".join(filter(None, [*causes, exception]))
 
 
 def redact_failure_cause(cause: str, submission: Mapping[str, Json], run_arguments: Sequence[str] = ()) -> str:

@@ -11,7 +11,7 @@ from collections import OrderedDict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ...core import executor_failures
+from ...core import driver_causes
 from ...core.entities import Application, Driver
 from ...core.states import DriverState
 from ...util.stderr_excerpt import describe_possible_causes
@@ -19,7 +19,6 @@ from ...util.tasks import Tasks
 from ..interfaces import MasterInterface
 from ..log_relay import fetch_stderr_tail
 from . import formatting as ui_format
-from .views import format_exit_code
 
 #: The number of logs that are fetched at a time. The leader searches each log on its event loop.
 MAX_FETCHES = 3
@@ -45,12 +44,9 @@ class _Fetched:
 
 
 def describe_recorded_cause(driver: Driver, applications: Sequence[Application] = ()) -> str:
-    """Return what the leader has recorded about the end of a driver. An executor's failure usually explains the driver's exit."""
-    if driver.killed_by:
-        return f"killed by {ui_format.truncate_with_ellipsis(driver.killed_by, CAUSE_LENGTH)}"
-    message = driver.message or f"exit code {format_exit_code(driver.exit_code) or 'unknown'}"
-    parts = (message.rstrip("."), executor_failures.last_executor_failure_of_driver(driver, applications))
-    return ui_format.truncate_with_ellipsis(". ".join(filter(None, parts)), CAUSE_LENGTH)
+    """Return what the leader has recorded about the end of a driver, as one line for a table."""
+    ending, *failures = driver_causes.list_causes(driver, applications)
+    return ui_format.truncate_with_ellipsis(". ".join([ending.rstrip("."), *failures]), CAUSE_LENGTH)
 
 
 class FailureCauses:

@@ -19,13 +19,13 @@ from urllib.parse import parse_qs
 from aiohttp import web
 
 from ... import __version__
+from ...core.driver_causes import format_exit_code
 from ...core.submitter import parse_submitter_name
 from ...settings import WebSettings
 from ...util.clock import unix_time_ms
 from ..responses import BadBody, read_body
 from ..steps import Budget, Steps, map_in_steps, run_to_completion
 from . import formatting as ui_format
-from . import views as ui_views
 
 if TYPE_CHECKING:
     from jinja2 import Environment
@@ -118,7 +118,7 @@ class Pages:
             "elide": ui_format.elide_middle,
             "minute": ui_format.format_time_to_minute,
             "sentence": ui_format.format_as_sentence,
-            "exit_words": ui_views.format_exit_code,
+            "exit_words": format_exit_code,
             "user_of": parse_submitter_name,
         }
         environment.globals.update(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -15,7 +14,7 @@ from ...core.entities import Application, Driver, Worker
 from ...core.resources import Addresses
 from ...core.states import ApplicationState, DriverState
 from ...core.transitions import DriverEvent, Step
-from ...core.values import SCHEDULE_VARIABLE, DriverDescription, ProcessReport, Usage, to_java_exit_status
+from ...core.values import SCHEDULE_VARIABLE, DriverDescription, ProcessReport, Usage
 from ...util.clock import unix_time_ms
 from .. import search, views
 from ..jobs import Job, JobList, job_list
@@ -606,19 +605,6 @@ def driver_or_executor_row(report: ProcessReport, described: Mapping[str, str]) 
         resources=ui_format.truncate_with_ellipsis(resources.format_resource_addresses(report.resources), 300),
         usage=report.usage,
     )
-
-
-def format_exit_code(code: int | None) -> str:
-    """Format an exit code as Java reports it, with the signal name if a signal killed the process: "0" or "137 (SIGKILL)"."""
-    if code is None:
-        return ""
-    if code >= 0:
-        return str(code)
-    try:
-        name = signal.Signals(-code).name
-    except ValueError:
-        name = f"signal {-code}"
-    return f"{to_java_exit_status(code)} ({name})"
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sparkd.core.driver_causes import format_exit_code
 from sparkd.http.ui import formatting as ui_format
-from sparkd.http.ui import views as ui_views
 
 
 @pytest.mark.parametrize(
@@ -130,4 +130,4 @@ def test_log_text() -> None:
 
 @pytest.mark.parametrize(("code", "words"), [(None, ""), (0, "0"), (143, "143"), (-9, "137 (SIGKILL)"), (-200, "255 (signal 200)")])
 def test_exit_words(code: int | None, words: str) -> None:
-    assert ui_views.format_exit_code(code) == words
+    assert format_exit_code(code) == words
