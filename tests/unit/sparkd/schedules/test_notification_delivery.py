@@ -96,6 +96,13 @@ def test_failed_missed_and_killed_runs_are_reported_once(world, hook):
     assert send(world) == 0
 
 
+def test_the_cause_has_the_exit_code_of_a_driver_without_a_message(world, hook):
+    deploy(world)
+    fail(world)
+    assert send(world) == 1
+    assert hook.accepted[0]["run"]["cause"] == "exit code 1"
+
+
 def test_a_backfill_reports_its_failure_but_not_the_missed_range_again(world, hook, monkeypatch):
     monkeypatch.setattr("sparkd.schedules.notifications.describe_failure_cause", lambda *_: "wrong: s3cr3t")
     deploy(world)
