@@ -32,7 +32,7 @@ def test_an_older_cluster_is_rejected_while_it_runs_and_deploys_after_a_stop(lab
     output = lab.play_verbatim("site.yml", succeeds=False)
     message = " ".join(output.split())
     assert f"spark-worker 0.6.0 on {HOST}; spark-master 0.6.0 on {HOST}" in message
-    assert "first upgrade to spark-ha 0.7.0" in message
+    assert "first upgrade to spark-ha 0.8.0" in message
     assert lab.on_host(HOST, INSTALLATION) == installation
 
     # Ansible can print the message twice.

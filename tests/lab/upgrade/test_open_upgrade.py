@@ -1,19 +1,20 @@
 """Follow "New defaults" in the changelog for an open cluster that release 0.7.0 deployed without cluster_defaults.
 
-The tests run in order, and replace the scenario's cluster.
+That release is too old for a rolling upgrade, so its daemons are stopped. The tests run in order, and replace the scenario's cluster.
 """
 
 import re
 import shutil
+from typing import NamedTuple
 
 import pytest
 import yaml
-from labs import PROGRAMS, ROOT, committed_rows, run, until
+from labs import PROGRAMS, ROOT, run
 from release_checkouts import RELEASE_0_7_COMMIT, check_out_release
 
 from sparkd.client import rest
 
-from .workload import ONE_CORE, PROJECT, installed_sparkd
+from .workload import PROJECT, installed_sparkd
 
 pytestmark = pytest.mark.lab_last
 
@@ -36,18 +37,18 @@ def changelog_block():
     return yaml.safe_load(re.search(r"(?s)\*\*without the line\*\*.*?```yaml\n(.*?)```", (ROOT / "CHANGELOG.md").read_text())[1])
 
 
-def expect_new_rows(lab, stream):
-    output = lab.shared / "open/rows"
-    rows_before = len(committed_rows(output))
-    until(lambda: len(committed_rows(output)) > rows_before, "new rows")
-    values = sorted(row["value"] for row in committed_rows(output))
-    assert values == list(range(len(values)))
-    assert (lab.client.driver(stream)["state"], lab.client.driver(stream)["attempt"]) == ("RUNNING", 1)
+class OldCluster(NamedTuple):
+    finished_job: str
+    offers: dict[str, tuple[int, int]]
+
+
+def worker_offers(lab):
+    return {worker["host"]: (worker["cores"], worker["memory"]) for worker in lab.client.workers() if worker["state"] == "ALIVE"}
 
 
 @pytest.fixture(scope="module")
-def stream(lab, tmp_path_factory):
-    """The id of a running stream on the open cluster."""
+def old_cluster(lab, tmp_path_factory):
+    """The open cluster, after a job has finished and the workers and masters were stopped."""
     # Later releases deploy a secure cluster by default.
     checkout = check_out_release(RELEASE_0_7_COMMIT, tmp_path_factory.mktemp("open"))
     lab.play("playbooks/destroy.yml", "-e", "destroy_confirm=example destroy_data=true")
@@ -55,14 +56,14 @@ def stream(lab, tmp_path_factory):
     lab.set_variables({"spark_separate_users": False, "spark_web_users": {}})
     shutil.rmtree(lab.bundles, ignore_errors=True)
     lab.deploy(checkout=checkout)
-    lab.shared_directory("open")
-    program = ["--working-dir", ".", "--py", "stream.py", "--", "/srv/shared/open", "1"]
-    driver_id = lab.submit("--supervise", *ONE_CORE, *program, cwd=PROJECT, checkout=checkout)
-    expect_new_rows(lab, driver_id)
-    return driver_id
+    cluster = OldCluster(lab.submit("--wait", "--", "true", checkout=checkout), worker_offers(lab))
+    for unit in ("spark-worker", "spark-master"):
+        for host in lab.hosts:
+            lab.on_host(host, f"systemctl stop {unit}")
+    return cluster
 
 
-def test_the_playbooks_change_nothing_and_name_both_choices(lab, stream):
+def test_the_playbooks_change_nothing_and_name_both_choices(lab, old_cluster):
     before = {host: lab.on_host(host, SNAPSHOT) for host in lab.hosts}
     for arguments in (["site.yml"], ["site.yml", *ACCEPT], ["playbooks/stop.yml"], ["playbooks/status.yml"]):
         output = lab.play(*arguments, succeeds=False)
@@ -72,23 +73,19 @@ def test_the_playbooks_change_nothing_and_name_both_choices(lab, stream):
     assert {host: lab.on_host(host, SNAPSHOT) for host in lab.hosts} == before
 
 
-def test_the_changelogs_block_upgrades_the_cluster_under_a_job(lab, stream):
+def test_the_changelogs_block_keeps_the_settings_and_the_records(lab, old_cluster):
     old_sparkd = installed_sparkd(lab)
     timeouts = lab.on_host("spark-a", TIMEOUTS)
-    offers = {worker["id"]: (worker["cores"], worker["memory"]) for worker in lab.client.workers()}
     lab.play("site.yml", *ACCEPT)
-    expect_new_rows(lab, stream)
+    assert lab.client.driver(old_cluster.finished_job)["state"] == "FINISHED"
     assert installed_sparkd(lab) != old_sparkd
     assert lab.on_host("spark-a", TIMEOUTS) == timeouts
-    assert {worker["id"]: (worker["cores"], worker["memory"]) for worker in lab.client.workers()} == offers
+    assert worker_offers(lab) == old_cluster.offers
     assert re.search(r"spark\.dynamicAllocation\.enabled\W+false", lab.submit("--dry-run", "--py", PROJECT / "load.py"))
     assert not re.search(r"changed=[1-9]", lab.play("site.yml"))
 
 
-def test_turning_security_on_replaces_the_secrets_and_keeps_the_records(lab, stream):
-    lab.client.kill(stream)
-    until(lambda: lab.client.driver(stream)["state"] == "KILLED", "the stream to stop")
-    until(lambda: all(application["state"] != "RUNNING" for application in lab.client.applications()), "the application to end")
+def test_turning_security_on_replaces_the_secrets_and_keeps_the_records(lab, old_cluster):
     old_token = (lab.bundles / "ada/token").read_text()
     exposed = lab.on_host("spark-a", "cd /var/lib/spark/secrets; cat cluster.secret rest.key zookeeper.secret").split()
     exposed.append(lab.on_host("spark-a", "cat ~spark/.ssh/id_*.pub").split()[1])
@@ -104,7 +101,7 @@ def test_turning_security_on_replaces_the_secrets_and_keeps_the_records(lab, str
         assert [secret for secret in exposed if secret in files] == []
     assert [warning for warning in lab.healthy_status()["warnings"] if "secret" in warning] == []
     lab.write_bundle()
-    assert lab.client.driver(stream)["state"] == "KILLED"
+    assert lab.client.driver(old_cluster.finished_job)["state"] == "FINISHED"
     assert "done" in run(*lab.bundle_command(PROGRAMS / "sparkd", "submit", "--follow", "--", "echo", "done"))
 
     (lab.bundles / "ada/token").write_text(old_token)

@@ -16,21 +16,21 @@ GROUPS = {"spark_masters": ["a", "b"], "spark_workers": ["a", "c", "d"]}
 
 def problems(running):
     facts = {host: {"sparkd_releases": units} for host, units in running.items()}
-    return list(releases.check_running_daemon_releases(facts, GROUPS, "0.8.0"))
+    return list(releases.check_running_daemon_releases(facts, GROUPS, "0.9.0"))
 
 
-@pytest.mark.parametrize("units", [{}, {MASTER: ""}, {MASTER: "0.7.0", WORKER: "0.8.0.dev0"}, {WORKER: "0.10.0"}])
+@pytest.mark.parametrize("units", [{}, {MASTER: ""}, {MASTER: "0.8.0", WORKER: "0.9.0.dev0"}, {WORKER: "0.10.0"}])
 def test_stopped_daemons_and_supported_releases_pass(units):
     assert problems({"a": units}) == []
 
 
 def test_the_problem_names_the_old_daemons_and_both_ways():
-    running = {"a": {MASTER: "0.6.0", WORKER: "0.6.0"}, "b": {MASTER: "0.6.0"}, "c": {WORKER: "0.5.0"}, "d": {WORKER: "0.7.0"}}
+    running = {"a": {MASTER: "0.7.0", WORKER: "0.7.0"}, "b": {MASTER: "0.7.0"}, "c": {WORKER: "0.5.0"}, "d": {WORKER: "0.8.0"}}
     (problem,) = problems(running)
     assert sorted(problem.hosts) == ["a", "b", "c"] and not problem.warning
-    assert "spark-worker 0.5.0 on c; spark-worker 0.6.0 on a; spark-master 0.6.0 on a and b." in problem.problem
+    assert "spark-worker 0.5.0 on c; spark-worker 0.7.0 on a; spark-master 0.7.0 on a and b." in problem.problem
     advice, *stop_commands = commands.rewrite_ansible_commands(problem.fix, False, "-i hosts").splitlines()
-    assert "first upgrade to spark-ha 0.7.0" in advice
+    assert "first upgrade to spark-ha 0.8.0" in advice
     assert [command.strip() for command in stop_commands] == [
         "ansible -i hosts a,c -b -m raw -a 'systemctl stop spark-worker'",
         "ansible -i hosts spark_masters -b -m raw -a 'systemctl stop spark-master'",

@@ -297,7 +297,7 @@ async def test_only_a_worker_older_than_the_previous_release_is_rejected(harness
     worker.links[0].send(msg.Register(replace(worker.info, cluster_secret_ids=secret_ids), release=release))
     response = await worker.next(reply)
     if reply is msg.Refused:
-        assert "older than 0.7.0" in response.why
+        assert "older than 0.8.0" in response.why
         assert not leader.cluster().workers
 
 
