@@ -32,8 +32,6 @@ LEDGERS = "ledgers"
 SPARK_COMMANDS = "spark-commands"
 
 # No driver selects a worker by the following features, so they have no row.
-#: The worker can send the files in a driver's working directory. A leader of 0.7.0 requires this announcement.
-FETCH = "fetch"
 #: The worker enforces memory limits.
 LIMITS = "limits"
 #: The worker runs each process as its owner.

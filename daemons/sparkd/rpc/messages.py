@@ -3,7 +3,7 @@
 Every command carries the sender's epoch, which consists of the cluster id and a number that increases with each new leader. A worker
 rejects a command from another cluster. It also rejects a command whose epoch number is lower than the highest number it has accepted.
 
-Register, Standby and Leading carry the sender's `release`. Release 0.7.0 omits that field.
+Register, Standby and Leading carry the sender's `release`.
 """
 
 from __future__ import annotations

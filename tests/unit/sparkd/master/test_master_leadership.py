@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Sequence
-from dataclasses import replace
 
 import pytest
 from master_harness import TRUE, MasterHarness, alive, engine_of, settings, until
@@ -77,7 +76,7 @@ async def test_a_standby_rejects_requests_and_names_the_leader(harness: MasterHa
         assert refusal.value.leader == leader.address() and str(refusal.value) == "Current state is not alive: STANDBY"
     worker = await harness.worker(standby)
     assert await worker.next(msg.Standby) == msg.Standby(leader.address())
-    worker.links[0].send(msg.Register(worker.info))
+    worker.links[0].send(msg.Register(worker.info, release=__version__))
     assert await worker.next(msg.Standby) == msg.Standby(leader.address())
     assert standby.masters()[0] == leader.address() and set(standby.masters()) == {leader.address(), standby.address()}
 
@@ -137,7 +136,7 @@ async def test_after_a_crash_the_next_leader_has_everything(harness: MasterHarne
     late = worker.report(refs[running.id], "FINISHED", exit_code=0)
     # A registration that was meant for the earlier term is outdated, so the leader requests a new one.
     greeting = await worker.next(msg.Leading, 1)
-    worker.links[1].send(msg.Register(worker.info, first))
+    worker.links[1].send(msg.Register(worker.info, first, release=__version__))
     accepted = await worker.register(1, late, seen=greeting.epoch)
     assert accepted.epoch.number > first.number and accepted.acknowledged == late.seq
     assert states(standby) == {queued.id: "SUBMITTED", done.id: "FINISHED", running.id: "FINISHED"}
@@ -279,22 +278,18 @@ async def test_a_worker_of_another_cluster_or_a_newer_epoch_is_rejected(harness:
     for seen, words in ((Epoch("other", 1), "reset-worker"), (Epoch(epoch.cluster_id, epoch.number + 1), "newer leader")):
         worker = await harness.worker(leader)
         await worker.next(msg.Leading)
-        worker.links[0].send(msg.Register(worker.info, seen))
+        worker.links[0].send(msg.Register(worker.info, seen, release=__version__))
         assert words in (await worker.next(msg.Refused)).why
     cluster = leader.cluster()
     assert cluster is not None and not cluster.workers
 
 
-@pytest.mark.parametrize(
-    ("release", "secret_ids", "reply"),
-    [("", (), msg.Refused), ("", ("id",), msg.Accepted), ("0.9.0", (), msg.Accepted)],
-    ids=["0.6.0", "0.7.0", "later"],
-)
-async def test_only_a_worker_older_than_the_previous_release_is_rejected(harness: MasterHarness, release, secret_ids, reply) -> None:
+@pytest.mark.parametrize(("release", "reply"), [("", msg.Refused), ("0.8.0", msg.Accepted), ("0.10.0", msg.Accepted)])
+async def test_only_a_worker_older_than_the_previous_release_is_rejected(harness: MasterHarness, release, reply) -> None:
     leader = await harness.leading()
     worker = await harness.worker(leader)
     assert (await worker.next(msg.Leading)).release == __version__
-    worker.links[0].send(msg.Register(replace(worker.info, cluster_secret_ids=secret_ids), release=release))
+    worker.links[0].send(msg.Register(worker.info, release=release))
     response = await worker.next(reply)
     if reply is msg.Refused:
         assert "older than 0.8.0" in response.why
@@ -324,7 +319,7 @@ async def test_a_late_registration_on_an_earlier_connection_ends_no_driver(harne
     await new.register()
     driver = await leader.submit(TRUE)
     await new.send_report((await new.next(msg.LaunchDriver)).ref, "RUNNING")
-    old.links[0].send(msg.Register(old.info))
+    old.links[0].send(msg.Register(old.info, release=__version__))
     await until(lambda: leader.metric_values()["connections"] == 1, "one connection closed")
     await leader.submit(TRUE)
     await new.next(msg.LaunchDriver)
@@ -337,7 +332,7 @@ async def test_messages_before_registration_are_ignored(harness: MasterHarness) 
     await worker.next(msg.Leading)
     worker.links[0].send(msg.Heartbeat())
     worker.links[0].send(msg.Decommissioned())
-    worker.links[0].send(msg.Register(worker.info))
+    worker.links[0].send(msg.Register(worker.info, release=__version__))
     await worker.next(msg.Accepted)
     core = leader.cluster()
     assert core is not None and core.workers["w1"].state is WorkerState.ALIVE

@@ -7,6 +7,7 @@ import dataclasses
 import pytest
 from master_harness import MasterHarness, Worker, until
 
+from sparkd import __version__
 from sparkd.rpc import messages as msg
 
 
@@ -20,7 +21,7 @@ async def test_duplicate_worker_id_is_rejected_while_the_first_is_connected(move
     if moved:
         second.info = dataclasses.replace(first.info, host="127.0.0.2")
     await second.next(msg.Leading)
-    second.links[0].send(msg.Register(second.info))
+    second.links[0].send(msg.Register(second.info, release=__version__))
     if not moved:  # The same worker reconnected before its old connection timed out.
         await second.next(msg.Accepted)
     else:
@@ -28,7 +29,7 @@ async def test_duplicate_worker_id_is_rejected_while_the_first_is_connected(move
         assert "127.0.0.1" in refused.why and await first.quiet()
         first.links[0].close()
         await until(lambda: not master._sessions.count_registered_workers(), "the first is gone")
-        second.links[0].send(msg.Register(second.info))
+        second.links[0].send(msg.Register(second.info, release=__version__))
         await second.next(msg.Accepted)
     for worker in harness.workers:
         for link in worker.links:
