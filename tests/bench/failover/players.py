@@ -17,6 +17,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
+from sparkd import __version__
 from sparkd.core.values import Epoch, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.rpc import messages as wire
 from sparkd.rpc.master_links import Link, Links, epoch_verdict
@@ -46,7 +47,7 @@ class Player:
             case wire.Leading(epoch):
                 if epoch_verdict(self.epoch, epoch) == "obey":
                     self.epoch, self.leader = epoch, link
-                    link.send(wire.Register(self.info, epoch, (*self.running.values(), *self.journal.values())))
+                    link.send(wire.Register(self.info, epoch, (*self.running.values(), *self.journal.values()), release=__version__))
             case wire.Accepted(epoch):
                 self.accepted, self.links.urgent = epoch, False
             case wire.LaunchDriver(_, ref, description):

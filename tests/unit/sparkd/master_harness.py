@@ -14,6 +14,7 @@ import async_polling
 from memory_engine import MemoryEngine, MemoryEnsemble
 from polling import DEADLINE_S
 
+from sparkd import __version__
 from sparkd.core.cluster_secrets import ClusterSecrets
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Policy, ProcessRef, ProcessReport, WorkerInfo
@@ -127,7 +128,7 @@ class Worker:
     async def register(self, link: int = 0, *processes: ProcessReport, seen: Epoch | None = None) -> msg.Accepted:
         """Receive the leader's greeting and register."""
         await self.next(msg.Leading, link)
-        self.links[link].send(msg.Register(self.info, seen, processes))
+        self.links[link].send(msg.Register(self.info, seen, processes, release=__version__))
         return await self.next(msg.Accepted, link)
 
     def report(self, ref: ProcessRef, state: str, **more: Any) -> ProcessReport:

@@ -20,7 +20,7 @@ from sparkd.coordination import records
 from sparkd.coordination.backup import Backup
 from sparkd.coordination.zookeeper import bootstrap
 from sparkd.core import events
-from sparkd.core.features import BACKFILLS, FETCH, USERS, WORKER_FEATURES
+from sparkd.core.features import BACKFILLS, USERS, WORKER_FEATURES
 from sparkd.core.ownership import Role, User
 from sparkd.core.schedule_records import WriteHistory
 from sparkd.core.user_tokens import derive_user_signing_key
@@ -64,9 +64,7 @@ class World:
         self.masters = []
         self.policy = Policy()
         self.changes = {"uploads": UploadSettings(min_free_bytes=0)}
-        self.worker = WorkerInfo(
-            "w1", "w1", 1, 8, 8192, features=(*WORKER_FEATURES, FETCH, BACKFILLS), python="3.11 x86_64 2.36", masters=1
-        )
+        self.worker = WorkerInfo("w1", "w1", 1, 8, 8192, features=(*WORKER_FEATURES, BACKFILLS), python="3.11 x86_64 2.36", masters=1)
         self._sequence = 0
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._serve, daemon=True)
