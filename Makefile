@@ -137,7 +137,7 @@ unit: tools-check
 	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m "not extra" \
 	  tests/unit tests/simulation --ignore $(workload_tests)
 
-# The hosts run the daemons on an older Python than that of .venv. A few tests import plugins, which need some version of ansible-core.
+# The hosts run the daemons on an older Python than that of .venv. A few tests import module_utils, which needs ansible-core.
 .PHONY: unit-oldest
 unit-oldest: tools-check
 	@python=$$(scripts/spark-homes --python) && uv venv --quiet --clear --seed --python "$$python" .cache/oldest-python

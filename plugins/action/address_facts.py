@@ -1,7 +1,5 @@
 """Gather a host's names and IP addresses as facts, even if the host has no usable Python yet."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.plugins.action import ActionBase

@@ -1,7 +1,5 @@
 """Read the revocations and the login names of the backup that `-e @BACKUP` has loaded."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.access import (
     extract_revocations_and_logins,
     is_open_cluster_backup,

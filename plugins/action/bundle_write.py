@@ -1,7 +1,5 @@
 """Download the software that an inventory needs, and write it to an offline bundle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any

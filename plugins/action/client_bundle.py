@@ -1,7 +1,5 @@
 """Write a client's settings and credentials on the controller."""
 
-from __future__ import annotations
-
 import base64
 import shlex
 import stat

@@ -1,7 +1,5 @@
 """Read, verify or write a cluster backup on the controller. A new backup is encrypted if the run has a vault password."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any, ClassVar

@@ -7,8 +7,6 @@ All loop items run in one process, and each item saves its connection. The last 
 the saved connections to acquire and renew the lock.
 """
 
-from __future__ import annotations
-
 import getpass
 import os
 import secrets
@@ -75,7 +73,7 @@ def _build_lock_holder_record(expiry_s: int) -> Holder:
         raise AnsibleActionFail(f"Could not inspect the ansible-playbook process {pid}. The controller needs /proc or ps.")
     try:
         user = os.environ.get("SUDO_USER") or getpass.getuser()
-    except (KeyError, OSError):
+    except KeyError, OSError:
         user = f"uid {os.getuid()}"
     return Holder(
         token=secrets.token_hex(16),

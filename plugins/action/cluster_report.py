@@ -1,7 +1,5 @@
 """Evaluate the probes of all hosts on the controller, print a table or JSON, and fail if the cluster is unhealthy."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Install the units and the settings of a Spark Connect server."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Select the jars of spark_connectors, and download them to the controller."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Fetch a host's recorded drill files and daemon logs into the report directory."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

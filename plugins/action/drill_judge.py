@@ -3,8 +3,6 @@
 This action succeeds even if the drill failed. The drill_summary action fails the playbook later.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict

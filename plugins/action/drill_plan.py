@@ -1,7 +1,5 @@
 """Decide on the controller whether a drill may run, and on which hosts. If the drill may not run, write a report with the reason."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict
 from datetime import UTC, datetime
@@ -179,7 +177,7 @@ def _parse_integer_in_range(name: str, value: Any, least: int, most: int) -> int
     """Parse a variable as an integer. Fail if it is not an integer from `least` to `most`."""
     try:
         number = int(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         number = least - 1
     if not least <= number <= most:
         raise AnsibleActionFail(f"{name} is {value!r}: give a whole number from {least} to {most}")

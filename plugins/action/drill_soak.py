@@ -1,7 +1,5 @@
 """Manage one fault of a soak test on the controller: wait until it is due, select its targets, and record its outcome."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ A fault is injected on its target host, or on the controller if it acts on a con
 during the drill.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Summarize the runs of a drill, a series of drills or a cleanup, and fail if any of them failed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Issue, renew or remove a host's certificates."""
 
-from __future__ import annotations
-
 import base64
 import json
 import shlex

@@ -1,7 +1,5 @@
 """Run the host_files module and, in check mode, record the files that it would rewrite."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 

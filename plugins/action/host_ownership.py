@@ -1,7 +1,5 @@
 """Run the host_ownership module, and pass it the installation paths and accounts from the host's variables."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims

@@ -1,7 +1,5 @@
 """Install the distribution packages that are missing, or upgrade all packages."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import validate_task_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import CACHE_VALID_S, Provisioner

@@ -1,7 +1,5 @@
 """Remove old installed versions of a program. A version is kept if another host may be using it through a shared file system."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 

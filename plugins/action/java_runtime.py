@@ -1,7 +1,5 @@
 """Find or install a JRE, or validate the JRE in java_home."""
 
-from __future__ import annotations
-
 import shlex
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction

@@ -1,7 +1,5 @@
 """Install or remove the launcher, which starts each driver and executor in a systemd unit."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import launcher

@@ -1,7 +1,5 @@
 """Install or remove a master's timers for the daily backup and the heartbeat."""
 
-from __future__ import annotations
-
 import posixpath
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY

@@ -1,7 +1,5 @@
 """Fail if the masters list applications or drivers, or wait for them to finish and report progress."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

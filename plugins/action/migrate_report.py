@@ -1,7 +1,5 @@
 """Report the result of a migration on the controller: the time without a leader, and any remaining manual step."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible import constants

@@ -1,7 +1,5 @@
 """Plan and evaluate the network test, and run its steps on the hosts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -9,8 +9,6 @@ The probe module needs Python 3.11. A shell script therefore inspects the host f
 problem, this action installs Python.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Any, cast
 

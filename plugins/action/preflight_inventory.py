@@ -5,8 +5,6 @@ available at this point either.
 The rules are in plugin_utils/preflight/rules.py.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Report the applications that would lose executors when a new configuration restarts Apache's workers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.utils.display import Display

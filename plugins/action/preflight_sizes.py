@@ -1,7 +1,5 @@
 """Compute and display the workers' offers and the default sizes of drivers and executors."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, cast

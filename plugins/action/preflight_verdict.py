@@ -1,7 +1,5 @@
 """Evaluate the probes of all hosts and report every problem in one message. The checks are in plugin_utils/preflight/host_rules.py."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Install and remove the interpreters of python_extra_versions."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

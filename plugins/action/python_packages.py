@@ -1,7 +1,5 @@
 """Plan, install, activate and select the environments of spark_python_packages."""
 
-from __future__ import annotations
-
 import dataclasses
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Find or install Python on a host and create a symlink to it. With state=absent, remove the symlinks and the unpacked runtimes."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Install Scala from the configured source and create SCALA_HOME."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from ansible.utils.display import Display

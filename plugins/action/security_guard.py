@@ -1,7 +1,5 @@
 """Stop a playbook on an open cluster whose inventory does not set cluster_secure."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure

@@ -1,7 +1,5 @@
 """Plan an operation on one service for all hosts of the play. The rules are in plugin_utils/services/plan.py."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any, ClassVar

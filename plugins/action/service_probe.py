@@ -1,7 +1,5 @@
 """Run the module service_probe. If the task passes an earlier result in `reuse`, return that result without contacting the host."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.plugins.action import ActionBase

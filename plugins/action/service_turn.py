@@ -4,8 +4,6 @@ In check mode, also pass the list of files that earlier tasks would have changed
 Report the reason and the effect of a restart. If a step of the role `service` ends the run, add the pending steps to the error.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure

@@ -1,7 +1,5 @@
 """Create Spark's user and group, and install the packages that Spark's commands need."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ansible.utils.display import Display

@@ -1,7 +1,5 @@
 """Run the spark_artifact module with the offline bundle, if one is configured."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.download_action import DownloadAction
 
 

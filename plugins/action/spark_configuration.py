@@ -1,7 +1,5 @@
 """Write Spark's directories, configuration, extra jars, commands and login profile."""
 
-from __future__ import annotations
-
 import dataclasses
 import posixpath
 import shlex

@@ -1,7 +1,5 @@
 """Install sparkd from its archive, compile it and activate it."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 

@@ -1,7 +1,5 @@
 """Run the module ssh_peers, and rewrite the commands that its messages suggest, for example by adding this run's -i option."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.plugins.action import ActionBase

@@ -1,7 +1,5 @@
 """Mask the secrets in the texts that the hosts have collected, and write them to one archive on the controller."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

@@ -1,7 +1,5 @@
 """Reject a change of the users that would miss a master, kill running work without consent, or use an unsuitable account."""
 
-from __future__ import annotations
-
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import format_name_list

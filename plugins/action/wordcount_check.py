@@ -1,7 +1,5 @@
 """Compare Spark's word count with an independent count on the controller, and print the result."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

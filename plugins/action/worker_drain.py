@@ -1,7 +1,5 @@
 """Drain a worker for maintenance, report progress, and list the remaining processes before killing them."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from typing import Any

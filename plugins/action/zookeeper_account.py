@@ -1,7 +1,5 @@
 """Create ZooKeeper's user and group."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import host_state
 

@@ -8,9 +8,13 @@ from __future__ import annotations
 
 import gc
 import os
+import platform
 
+from ansible import release
 from ansible.plugins.callback import CallbackBase
 from ansible.plugins.loader import filter_loader
+
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import ansible_version
 
 DOCUMENTATION = r"""
 name: quick_forks
@@ -41,4 +45,6 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         gc.set_threshold(YOUNG_OBJECTS)
         os.register_at_fork(after_in_child=gc.freeze)
         # The first search for any filter imports every file in filter_plugins, and with these files much of the collection.
-        filter_loader.get("bool")
+        # An unsupported Python cannot import these files, and Ansible's warnings would hide the error of the lookup required_hosts.
+        if ansible_version.is_supported(release.__version__, platform.python_version()):
+            filter_loader.get("bool")

@@ -1,11 +1,12 @@
 """The filter that selects the cluster's certificate authorities (CAs)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
+
+# Ansible loads every filter file in every run. Only a secure cluster needs to spend the time for these imports.
+lazy from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import pem, selection
 
 ROTATE_CHOICES = ("hosts", "web_ca", "zookeeper_ca")
 
@@ -25,9 +26,6 @@ def select_certificate_authorities(
 
     The error is returned instead of raised, because the calling task has no_log, which would hide the message.
     """
-    # Ansible loads every filter file in every run. Only a secure cluster needs to spend the time for these imports.
-    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import pem, selection
-
     hosts = [
         selection.Host(
             name=result["item"],

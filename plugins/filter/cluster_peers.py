@@ -4,8 +4,6 @@ These filters are written for large clusters. Each access to ``hostvars[host]`` 
 all hosts. Ansible also copies and templates a list element by element, so long lists are returned as single strings.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -17,9 +15,9 @@ from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import hos
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import GROUPS, JOB_GROUPS, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_ip_address
 
-Groups = Mapping[str, Sequence[str]]
+type Groups = Mapping[str, Sequence[str]]
 #: The value of cluster_layout.
-Layout = Mapping[str, str]
+type Layout = Mapping[str, str]
 
 #: Maps each inventory group to the variable with its service's port. Every host's configuration contains these services' endpoints.
 ENDPOINTS = {"spark_masters": "spark_master_port", "zookeeper": "zookeeper_client_port", "spark_history": "spark_history_port"}

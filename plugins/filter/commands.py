@@ -1,7 +1,5 @@
 """The filters that depend on the controller: its inventory, its installation, its command line and its directories."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import make_commands_runnable

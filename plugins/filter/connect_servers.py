@@ -1,7 +1,5 @@
 """Filters that list and name the Spark Connect servers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Filters that turn inventory hosts into addresses and endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import cache
 from pathlib import Path

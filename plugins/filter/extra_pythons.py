@@ -1,7 +1,5 @@
 """The filter that describes the entries of python_extra_versions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

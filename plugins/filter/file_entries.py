@@ -1,7 +1,5 @@
 """The filter that converts paths to entries for the module host_files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

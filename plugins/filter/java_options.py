@@ -1,7 +1,5 @@
 """Filters that format Java options and Spark properties."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import (

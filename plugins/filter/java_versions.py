@@ -1,7 +1,5 @@
 """The filters that select a Java version and its packaged JAVA_HOME."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

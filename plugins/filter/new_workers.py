@@ -1,7 +1,5 @@
 """The filter that validates the variable new_workers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

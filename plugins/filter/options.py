@@ -1,7 +1,5 @@
 """The filter that converts a variable to its declared type."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.errors import AnsibleFilterError

@@ -1,7 +1,5 @@
 """Filters that make the functions in backup/restore_rules.py available to the role `restore`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import restore_rules

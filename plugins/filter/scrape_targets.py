@@ -1,7 +1,5 @@
 """The filter that builds the scrape targets for Prometheus's file_sd_configs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Filters that compare the hosts' secrets, so that no playbook uses the secrets of a master that missed a rotation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from secrets import token_urlsafe
 from typing import Any

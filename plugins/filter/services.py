@@ -1,7 +1,5 @@
 """Filters that evaluate the service probes of all hosts. Use them in tasks with run_once, because each call reads every host."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The filter that selects the peers whose names a host must resolve when the status report is collected."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

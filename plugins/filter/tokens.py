@@ -1,7 +1,5 @@
 """Filters that compute the tokens of Prometheus."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Filters that derive and quote the content of systemd units, sudoers files and ZooKeeper's configuration."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A lookup through which plays and roles read the service catalogue."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 
@@ -9,6 +7,9 @@ from ansible.plugins.lookup import LookupBase
 
 from ..module_utils import service_definitions
 from ..module_utils.service_definitions import SERVICES, STOP_ORDER, Service
+
+# Most plays never need this import, and every task loads this lookup again.
+lazy from ..plugin_utils.preflight import network_ports
 
 DOCUMENTATION = r"""
 name: catalogue
@@ -83,9 +84,6 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
 
 def _ports_for_connection_test(groups: Collection[str], get: service_definitions.Get) -> dict[str, Any]:
-    # Most plays never need this import, and every task loads this lookup again.
-    from ..plugin_utils.preflight import network_ports
-
     return dict(network_ports.required_ports_for_status(groups, get))
 
 

@@ -1,7 +1,5 @@
 """The lookup that selects the connection plugin of the host to which a loop item is delegated."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible._internal._task import TaskContext  # No public API gives a connection variable the name of the delegated host.

@@ -1,7 +1,5 @@
 """The lookup that reports whether variables contain a secret."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase

@@ -1,7 +1,5 @@
 """A lookup that renders a file of the directory templates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase

@@ -1,7 +1,5 @@
 """A lookup that returns the Java properties in a daemon's systemd unit."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase

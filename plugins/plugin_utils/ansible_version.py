@@ -11,9 +11,14 @@ SUPPORTED = f">={ANSIBLE[0]}.{ANSIBLE[1]},<{ANSIBLE[0]}.{ANSIBLE[1] + 1}"
 OLDEST_PYTHON = (3, 15)
 
 
+def is_supported(ansible: str, python: str) -> bool:
+    """Return whether these versions of ansible-core and Python can run the playbooks."""
+    return _parse_minor_version(ansible) == ANSIBLE and _parse_minor_version(python) >= OLDEST_PYTHON
+
+
 def unsupported_version_error(ansible: str, python: str, requirements: str) -> str:
     """Return why these versions cannot run the playbooks, or "". `requirements` is the path of requirements.txt."""
-    if _parse_minor_version(ansible) == ANSIBLE and _parse_minor_version(python) >= OLDEST_PYTHON:
+    if is_supported(ansible, python):
         return ""
     oldest_python = f"{OLDEST_PYTHON[0]}.{OLDEST_PYTHON[1]}"
     install = shlex.join(["pip", "install", f"ansible-core{SUPPORTED}", "-r", requirements])

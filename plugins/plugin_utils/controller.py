@@ -1,7 +1,5 @@
 """Check the controller's Python libraries and the directories that the playbooks write to."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Validate an action's arguments against the DOCUMENTATION of the module of the same name."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Mapping

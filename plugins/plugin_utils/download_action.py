@@ -1,7 +1,5 @@
 """The action plugin of all modules that fill the controller's download cache."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

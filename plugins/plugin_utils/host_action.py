@@ -4,8 +4,6 @@ Ansible forks a process for each task, and copies all variables for each templat
 combine several steps in one task and evaluate each variable at most once.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
@@ -30,7 +28,7 @@ APT_CACHE_VALID_S = 86400
 #: The number of seconds without data after which a download from a mirror fails.
 DOWNLOAD_TIMEOUT_S = 60
 
-Result = dict[str, Any]
+type Result = dict[str, Any]
 
 
 class HostVariables(Mapping[str, Any]):

@@ -1,7 +1,5 @@
 """Read the cluster hosts' variables into the plain data that preflight's inventory rules validate."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence

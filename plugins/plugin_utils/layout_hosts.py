@@ -1,7 +1,5 @@
 """Collect the input of preflight/layout.py from the inventory and the probe results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Find where a variable's values are defined, in order to read the text that the user wrote and to detect vault encryption."""
 
-from __future__ import annotations
-
 import ast
 import contextlib
 import datetime
@@ -27,8 +25,8 @@ _VAULT_HEADER = b"$ANSIBLE_VAULT"
 #: References to these Ansible variables are not traced. They are large, and their content does not come directly from the user's files.
 _NOT_FOLLOWED = ("hostvars", "groups", "ansible_facts")
 
-Steps = tuple[Any, ...]
-Position = tuple[int, int]
+type Steps = tuple[Any, ...]
+type Position = tuple[int, int]
 
 
 @dataclass(frozen=True)

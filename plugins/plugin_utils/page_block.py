@@ -1,7 +1,5 @@
 """Read and replace a generated section between two marker lines of a documentation page. No I/O."""
 
-from __future__ import annotations
-
 END = "<!-- end -->"
 
 

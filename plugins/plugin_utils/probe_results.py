@@ -1,7 +1,5 @@
 """Read what the role preflight registered for each host. Other plugins use these functions instead of the variables' names."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Install packages, Python and Java with shell commands only, because the host may not have a Python that can run modules."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Connect the status's network test to the results that the hosts have registered."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

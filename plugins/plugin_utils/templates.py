@@ -1,7 +1,5 @@
 """Render the files of the directory templates."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

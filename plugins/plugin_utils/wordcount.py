@@ -4,8 +4,6 @@ This code reads one character at a time, while examples/wordcount/wordcount.py u
 check independent of the code under test.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """`make demo SPARK=1`: run Spark's word count on a loopback cluster, kill the leader while tasks run, and check the counts."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
+import pytest
 import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -22,6 +23,12 @@ def specified() -> frozenset[str]:
         for entry in yaml.safe_load(path.read_text())["argument_specs"].values():
             names |= set(entry.get("options") or {})
     return frozenset(names)
+
+
+def require_controller_python() -> None:
+    """Skip the current test in `make unit-oldest`. Call this function before a daemon's test imports the controller's code."""
+    if sys.version_info < (3, 15):
+        pytest.skip("not applicable: the controller's code needs Python 3.15")
 
 
 def script(name: str) -> ModuleType:

@@ -1,7 +1,5 @@
 """The revocations and the login names in a backup. No I/O."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

@@ -4,8 +4,6 @@ A backup is also an Ansible variables file, so `site.yml -e @FILE` installs the 
 protects the znodes is stored in the file, but not as a variable. It is specific to the original state store's location.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re
@@ -75,7 +73,7 @@ def decode(text: str) -> Backup:
     """Parse the text of a file from backup.yml or from a master's timer. Raises BackupError."""
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise BackupError("the file is not valid JSON; it may be truncated, modified or not a backup") from None
     if isinstance(value, dict) and value.get("what") == records_file.WHAT:
         return Backup("", text, {})

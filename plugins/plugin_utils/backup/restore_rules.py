@@ -1,7 +1,5 @@
 """Decide what restore.yml does with each worker, and write its report. No I/O."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Mapping, Sequence
@@ -11,9 +9,9 @@ from typing import Any, Literal
 from ..status.rules import format_worker_reset_command
 from ..status.text_table import format_table
 
-Action = Literal["keep", "reset", "busy", "unchecked"]
+type Action = Literal["keep", "reset", "busy", "unchecked"]
 #: The registered result of an Ansible command task. It is empty if the task did not run on the host.
-Result = Mapping[str, Any]
+type Result = Mapping[str, Any]
 #: The report lists at most this many drivers, because a backup can contain tens of thousands.
 MAX_LISTED = 50
 RELAUNCH_WARNING = "With restore_untouched, supervised drivers restart after the worker timeout. Do not submit those drivers again."
@@ -80,7 +78,7 @@ def highest_epoch(results: Sequence[Result], records: str) -> int:
     """Return the highest epoch (leader election number) among the workers that belong to the cluster in the backup's `records`."""
     try:
         cluster_id = json.loads(records)["cluster_id"]
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         return 0  # The backup is malformed. Do not fail here, because `sparkd records import` rejects it later with a precise error.
     return max((worker.epoch for worker in map(parse_worker_check_result, results) if worker.cluster_id == cluster_id), default=0)
 

@@ -1,7 +1,5 @@
 """The certificate files that a host needs, with their purposes and permissions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

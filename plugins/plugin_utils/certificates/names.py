@@ -1,7 +1,5 @@
 """The host names and IP addresses in certificates."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Iterable

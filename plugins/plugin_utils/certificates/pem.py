@@ -1,7 +1,5 @@
 """Read and write private keys and certificates, as PEM text and as Java's PKCS12 stores."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -92,7 +90,7 @@ def _parse_private_key(block: bytes, source: str) -> PrivateKey:
         raise CertificateError(
             f"The private key in {source} has a passphrase. Remove it with `openssl pkey`, and encrypt the value with Ansible Vault."
         ) from None
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         raise CertificateError(f"The private key in {source} is damaged. Copy the PEM text again, with its line breaks.") from None
     if not isinstance(key, PrivateKey):
         raise CertificateError(f"The private key in {source} has an unsupported type. Use an EC or RSA key.")

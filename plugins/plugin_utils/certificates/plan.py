@@ -1,7 +1,5 @@
 """Decide which of a host's certificates to keep, issue or replace."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Validate the ready-made certificates in certificates_provided."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Select the cluster's CAs: from the inventory, from the masters, or newly generated."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime

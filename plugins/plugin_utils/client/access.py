@@ -1,7 +1,5 @@
 """Decide which role and secrets a client bundle gets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ...module_utils.sparkd.config import users as users_file

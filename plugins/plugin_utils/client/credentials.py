@@ -1,7 +1,5 @@
 """Compute the certificates and key stores of a client bundle."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import TypedDict

@@ -1,7 +1,5 @@
 """Describe the cluster's Python versions for a client bundle. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

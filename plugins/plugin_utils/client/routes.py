@@ -1,7 +1,5 @@
 """Compute how a client outside the cluster's network connects to the masters. No I/O."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping, Sequence

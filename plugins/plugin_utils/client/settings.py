@@ -1,7 +1,5 @@
 """Compute the Spark properties of a client bundle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Issue the revocable tokens of client bundles and Prometheus. No I/O."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

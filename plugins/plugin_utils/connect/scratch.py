@@ -3,8 +3,6 @@
 The names are random, because other accounts can write to the parent directories. Without a usable directory, Spark's defaults apply.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Decide which deployment records a run writes. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 The values are constants, not results of a drill. docs/performance.md describes how they were measured.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Helpers for the drill action plugins: read task results, and read and write report files on the controller."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re
@@ -111,7 +109,7 @@ def sparkd_version(source: Path = SPARKD_SOURCE) -> str:
     """Return the version of sparkd that this project deploys, or an empty string if it cannot be read."""
     try:
         found = re.search(r'^__version__ = "([^"]+)"', source.read_text(encoding="utf-8"), re.MULTILINE)
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return ""
     return found[1] if found else ""
 

@@ -1,7 +1,5 @@
 """The faults, steps, checks and thresholds of all drills. To add a drill, add an entry here and a playbook with the same name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The data types that define a drill in the catalogue."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Use a cluster status report to decide whether a drill may run, and to select its hosts and steps. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Compute a drill's thresholds from the catalogue and the user's overrides. No I/O."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from dataclasses import astuple, dataclass
@@ -88,7 +86,7 @@ def _host_loss_detection_s(settings: Mapping[str, Any]) -> float:
 
 
 #: Thresholds in seconds, by name. None means that the value is reported but not limited.
-Bounds = Mapping[str, float | Timeout | None]
+type Bounds = Mapping[str, float | Timeout | None]
 
 
 def parse_thresholds(bounds: Mapping[str, Any]) -> dict[str, float | None]:
@@ -101,7 +99,7 @@ def _parse_threshold(name: str, value: Any) -> float | None:
         return None
     try:
         number = math.nan if isinstance(value, bool) else float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         number = math.nan
     if not math.isfinite(number) or number < 0:
         shown = repr(value)[:80]

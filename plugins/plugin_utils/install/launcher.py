@@ -1,7 +1,5 @@
 """Decide what a host needs for the launcher, which starts each driver and executor in a systemd unit. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 

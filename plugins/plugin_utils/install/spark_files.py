@@ -1,7 +1,5 @@
 """Compute the directories, files and links that the spark role manages, as entries for the host_files module."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import posixpath
@@ -29,9 +27,9 @@ from .settings import daemon_defaults, spark_config, spark_security
 from .settings.spark_config import JAVA_OPTS, JAVA_OPTS_FILE, Variables
 from .settings.spark_security import has_separate_users, is_secure
 
-Entry = dict[str, Any]
+type Entry = dict[str, Any]
 #: Renders a file of templates/. The template receives the keyword arguments as `computed`.
-Render = Callable[..., str]
+type Render = Callable[..., str]
 
 SERVICES = ("all", "master", "worker", "slave", "workers", "slaves", "shuffle-service", "history-server")
 #: The variables with paths that accounts outside the submit group must be able to reach.

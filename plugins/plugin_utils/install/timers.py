@@ -1,7 +1,5 @@
 """Decide how to install and remove a master's systemd timers. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -11,7 +9,7 @@ from ...module_utils.service_definitions import BACKUP_TIMER, MASTER, TIMER_UNIT
 from ...module_utils.sparkd.coordination.backup_directory import MAX_AGE_S
 
 #: The arguments of one systemctl command.
-Command = list[str]
+type Command = list[str]
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,5 @@
 """Acquire, renew and release the cluster lock. All I/O goes through the given transport."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
@@ -13,7 +11,7 @@ MAX_WRITES = 5
 MAX_ERROR_LENGTH = 600
 
 #: Runs one command per host and yields each host with its output or error message, in the order of completion.
-Transport = Callable[[Mapping[str, str]], Iterable[tuple[str, str]]]
+type Transport = Callable[[Mapping[str, str]], Iterable[tuple[str, str]]]
 
 
 @dataclass(frozen=True)
@@ -41,7 +39,7 @@ class Unavailable:
     """No lock host could store the lock."""
 
 
-Outcome = Acquired | Inherited | Blocked | Unavailable
+type Outcome = Acquired | Inherited | Blocked | Unavailable
 
 
 class LockLostError(Exception):

@@ -4,8 +4,6 @@ The lock is released after ansible-playbook has exited, when Ansible modules can
 commands. The lock file is one line: the holder's token, the host's boot id and uptime, and the holder as JSON.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import asdict, fields
@@ -69,7 +67,7 @@ def _parse_lock_record(content: str) -> Record | None:
         # Unknown keys are ignored, so that a controller with a newer release can share the lock.
         known: dict[str, Any] = {field.name: (int if field.type == "int" else str)(values[field.name]) for field in fields(Holder)}
         return Record(Holder(**known), boot_id, float(uptime))
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Inspect and start processes on the controller."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import select
@@ -53,7 +51,7 @@ def read_process_info(pid: int) -> Process | None:
         command = ["ps", "-o", "stat=", "-o", "ppid=", "-o", "lstart=", "-p", str(pid)]
         values = subprocess.check_output(command, text=True, env={**os.environ, "LC_ALL": "C", "TZ": "UTC"}).split()
         return Process(int(values[1]), " ".join(values[2:]), values[0].startswith("Z"))
-    except (OSError, IndexError, subprocess.CalledProcessError):
+    except OSError, IndexError, subprocess.CalledProcessError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Decisions about the cluster lock. No function here does I/O or reads a controller's clock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -63,7 +61,7 @@ class Relation(Enum):
     UNRELATED = auto()
 
 
-Relate = Callable[[Holder], Relation]
+type Relate = Callable[[Holder], Relation]
 
 
 def renewal_interval_s(expiry_s: int) -> float:

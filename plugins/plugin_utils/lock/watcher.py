@@ -1,7 +1,5 @@
 """The watcher: a process on the controller that holds the cluster lock for as long as ansible-playbook runs."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

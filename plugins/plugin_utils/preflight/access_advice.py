@@ -1,7 +1,5 @@
 """Advice for a failed ssh login or a failed sudo. Preflight and the cluster lock share it. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from ...module_utils.topology.ssh_files import host_key_removal_command

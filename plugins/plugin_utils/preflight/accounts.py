@@ -1,7 +1,5 @@
 """Preflight rules that give Spark's accounts the same ids on all hosts. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Preflight rules for host names and addresses. No I/O."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Preflight rules that find the running applications that a Spark version change or a worker restart would affect. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 

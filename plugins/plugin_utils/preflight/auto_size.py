@@ -1,7 +1,5 @@
 """Derive each worker's offer and the cluster's default sizes from the inventory and the measured hosts (spark_auto_size). No I/O."""
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -130,7 +128,7 @@ def _parse_capacity_record(text: str) -> list[Capacity]:
     """Return the capacities in a master's record. Raises ValueError."""
     try:
         return [Capacity(int(cores), int(memory_mb)) for cores, memory_mb in json.loads(text or "[]")]
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise ValueError(
             f"{CAPACITY_RECORD} in the masters' spark_conf_dir is damaged. Run site.yml with all hosts to replace it."
         ) from None

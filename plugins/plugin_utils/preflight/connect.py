@@ -1,7 +1,5 @@
 """Preflight rules for Spark Connect servers. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Preflight rules for connectors, extra jars and S3 locations. No I/O."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator, Mapping, Sequence

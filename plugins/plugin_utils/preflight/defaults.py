@@ -3,8 +3,6 @@
 These findings are warnings and not errors, because an application can override every default.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -45,9 +43,9 @@ _LIMITS: tuple[tuple[str, str, str, str, Mapping[str, float], str], ...] = (
 )
 
 #: The name of a property, the problem and the fix.
-Finding = tuple[str, str, str]
+type Finding = tuple[str, str, str]
 #: A worker's memory in MiB and its cores. 0 means that the host's hardware decides.
-Offer = tuple[float, int]
+type Offer = tuple[float, int]
 
 
 def check_spark_defaults(inventory: Inventory) -> list[Problem]:

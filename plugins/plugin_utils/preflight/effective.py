@@ -1,7 +1,5 @@
 """Compute the user's properties that are in effect for each service of a host, from all variables that can set them. No I/O."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Preflight rules for software on the hosts that this project did not install. No I/O."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Preflight rules for event logs. The history server must be able to read them, and other users' jobs must not. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

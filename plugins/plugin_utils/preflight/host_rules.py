@@ -1,7 +1,5 @@
 """The list of all host checks, and the decisions that follow from the probes. rules.py lists the inventory checks. No I/O."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

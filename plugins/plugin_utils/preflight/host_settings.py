@@ -1,7 +1,5 @@
 """Compute a digest of the settings that concern each host, for the deployment records. No I/O."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """Preflight rules for the Spark properties that jobs inherit from the leader. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ...module_utils.formatting import format_name_list

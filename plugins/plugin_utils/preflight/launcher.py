@@ -1,7 +1,5 @@
 """Preflight rules for spark_job_limits and for the launcher, which starts each driver and executor in a systemd unit. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ...module_utils.option_values import as_bool

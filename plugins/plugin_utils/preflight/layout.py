@@ -1,7 +1,5 @@
 """Select the hosts' IP addresses and their order, given what layout_probe found on the hosts. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

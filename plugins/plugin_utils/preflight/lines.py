@@ -1,7 +1,5 @@
 """Preflight rules for spark_version, spark_extra_versions and the Java version that must support all of them. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

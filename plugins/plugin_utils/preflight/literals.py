@@ -1,7 +1,5 @@
 """Preflight rule for unquoted inventory values that YAML or INI parsing changes, such as 3.10 becoming 3.1. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Preflight rules for values that Spark or Java would reject or misread, and for settings that Spark no longer reads. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 
@@ -40,7 +38,7 @@ _RETENTIONS = ("spark.history.fs.cleaner.maxAge", "spark.worker.cleanup.appDataT
 _SEPARATORS = {":": "colons", " ": "spaces", ",": "commas"}
 
 #: A problem and its fix.
-Trouble = tuple[str, str]
+type Trouble = tuple[str, str]
 
 
 def check_setting_values(inventory: Inventory) -> Iterator[Problem]:

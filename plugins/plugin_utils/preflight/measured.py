@@ -1,7 +1,5 @@
 """Preflight rules for the measurements from the hosts. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

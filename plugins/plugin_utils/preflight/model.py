@@ -1,7 +1,5 @@
 """The data that the preflight rules use: the inventory as plain values, and the problems found in it. No Ansible, no I/O."""
 
-from __future__ import annotations
-
 import dataclasses
 import difflib
 import json
@@ -29,7 +27,7 @@ NOTIFICATION_URLS = "spark_notification_urls"
 #: A name within this edit distance of a known name is considered a typo.
 MAX_EDITS = 2
 
-_UNSET = object()
+_UNSET = sentinel("_UNSET")
 
 
 @dataclass(frozen=True)

@@ -4,8 +4,6 @@ Each host is tested in both directions against the masters, the ZooKeeper server
 therefore grows linearly with the number of hosts.
 """
 
-from __future__ import annotations
-
 import bisect
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
@@ -37,7 +35,7 @@ class Link(NamedTuple):
     ports: str
 
 
-Nodes = Mapping[str, Node]
+type Nodes = Mapping[str, Node]
 
 
 def representative_port(ports: str) -> int:

@@ -1,7 +1,5 @@
 """Derive from the inventory which ports of a host the other hosts must reach. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

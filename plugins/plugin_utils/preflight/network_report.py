@@ -1,7 +1,5 @@
 """Report the result of the network test, with the firewall rules that allow the blocked connections. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 The status has already probed each host, so the plan includes only reachable hosts, and knows the ports on which a service listens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 
@@ -14,7 +12,7 @@ from . import network
 from .network import Link, Node, Nodes, representative_port
 
 #: The result of the module cluster_probe for each reachable host.
-Probes = Mapping[str, Mapping[str, Any]]
+type Probes = Mapping[str, Mapping[str, Any]]
 #: Maps the sources of each ZooKeeper port to the kinds of hosts that use the port in a failover. Masters and workers use the other ports.
 _FAILOVER_SOURCES = {"control": ("masters",), "zookeeper": ("zookeeper",)}
 _WILDCARDS = ("0.0.0.0", "::")  # noqa: S104 - Nothing binds to these addresses here.

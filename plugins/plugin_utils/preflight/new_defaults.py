@@ -4,8 +4,6 @@ Stored by 0.7.0 or earlier: these releases had the current defaults only if the 
 not record that line, but from 0.6.0 on, the masters record the values of the settings that depended on it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
@@ -95,7 +93,7 @@ def _find_changed_defaults(wanted: NewDefaultsRequest, deployed: LayoutFacts, da
     """Return the settings whose deployed value is not the current default."""
     try:
         recorded = dict(json.loads(deployed["defaults_record"]))
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return ["sizes", "limits", "timeouts", "the Spark properties of jobs"]
     differences = [name for name, value in wanted["expected"].items() if to_property_text(recorded.get(name)) != value]
     # Without the line, sparkd lacked the adaptive defaults even if the inventory set every variable.

@@ -1,7 +1,5 @@
 """Preflight rules for the URLs to which the leader reports failed runs of schedules. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from ...module_utils.option_values import as_bool

@@ -3,8 +3,6 @@
 Users often copy such settings from the spark-env.sh and spark-defaults.conf of another cluster.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

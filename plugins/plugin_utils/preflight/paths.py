@@ -1,7 +1,5 @@
 """Preflight rules for the directories on the hosts. No I/O."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Preflight rules for the port ranges in which the applications of a secure cluster listen. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

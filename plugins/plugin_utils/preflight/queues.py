@@ -1,7 +1,5 @@
 """Preflight rules for spark_queues. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ...module_utils.option_values import as_dict

@@ -1,7 +1,5 @@
 """Decide which unreachable hosts a run may skip. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 

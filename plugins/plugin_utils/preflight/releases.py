@@ -1,7 +1,5 @@
 """Reject a checkout that is older than the release on the hosts, and running daemons that are too old for an upgrade. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from ...module_utils.deployment.records import HostDeployment, release_sort_key

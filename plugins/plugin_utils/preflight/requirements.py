@@ -1,7 +1,5 @@
 """Derive from the inventory what preflight must check on each host. No I/O."""
 
-from __future__ import annotations
-
 from typing import cast
 
 from ...module_utils.option_values import as_bool, as_int

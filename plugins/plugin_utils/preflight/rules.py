@@ -4,8 +4,6 @@ Each rule is a function that takes the inventory and returns the problems that i
 user sees every problem in one report.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import chain

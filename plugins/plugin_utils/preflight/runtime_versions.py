@@ -1,7 +1,5 @@
 """Select one Python and one Java version for all Spark hosts where the hosts allow it, and report differences. No I/O."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

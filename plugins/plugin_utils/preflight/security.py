@@ -1,7 +1,5 @@
 """Preflight rules for the variables of a secure cluster: daemons, cipher, secret, logins and the masters' account. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Preflight rules for users' Spark and ZooKeeper settings that contradict or weaken the settings of a secure cluster. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 Such a run is called a switch. Daemons with different settings cannot communicate, so they cannot restart one at a time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

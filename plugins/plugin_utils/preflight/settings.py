@@ -3,8 +3,6 @@
 The rules reuse the validation of `sparkd config`. A setting that a daemon would reject thus fails the run before any host is changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from ...module_utils.formatting import format_name_list

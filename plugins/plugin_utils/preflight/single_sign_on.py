@@ -1,7 +1,5 @@
 """Preflight rules for the variables spark_oidc_*. sparkd's parsers validate the form of each value. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from ...module_utils.option_values import as_bool, as_list

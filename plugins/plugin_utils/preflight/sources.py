@@ -1,7 +1,5 @@
 """Preflight rules for software sources: the variables that each source requires or ignores. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ...module_utils.formatting import format_name_list

@@ -1,7 +1,5 @@
 """Names from Spark's own configuration files, which users copy into inventories. No I/O."""
 
-from __future__ import annotations
-
 #: The variables of spark-env.sh.template and of Spark's launch scripts.
 ENVIRONMENT = frozenset(
     """

@@ -1,7 +1,5 @@
 """Preflight rules for a host's operating system and for the sources of its Python and Java. No I/O."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence

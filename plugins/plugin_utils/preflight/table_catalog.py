@@ -1,7 +1,5 @@
 """Preflight rules for the catalog, which maps the names of tables to their files. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

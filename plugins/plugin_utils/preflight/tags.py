@@ -1,7 +1,5 @@
 """Validate the options --tags and --skip-tags. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from .model import Inventory, Problem

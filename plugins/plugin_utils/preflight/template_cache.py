@@ -1,12 +1,8 @@
 """Evaluate a variable once for all hosts on which it must have the same value. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
-from typing import Any, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 # In cluster_option.NAME, match only NAME. The expression depends on that one variable, and not on the whole cluster_option mapping.
 _IDENTIFIER = re.compile(r"(?:cluster_option\.)?([A-Za-z_]\w*)")
@@ -14,7 +10,7 @@ _IDENTIFIER = re.compile(r"(?:cluster_option\.)?([A-Za-z_]\w*)")
 _INDIRECT = re.compile(r"\bvars\b|\b(?:lookup|query|q)\s*\((?!\s*['\"](?:ansible\.builtin\.)?(?:env|file)['\"])")
 
 
-class TemplateCache(Generic[T]):
+class TemplateCache[T]:
     """Cache the evaluated value of a variable across hosts.
 
     The cache key is the id() of the raw value and of every variable that its templates refer to, directly or indirectly.

@@ -1,7 +1,5 @@
 """Preflight rules for users' text that cannot be quoted for a unit or a sudoers file. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

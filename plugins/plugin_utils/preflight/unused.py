@@ -1,7 +1,5 @@
 """Preflight rules for variables that no role would read. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

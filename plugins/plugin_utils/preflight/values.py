@@ -1,7 +1,5 @@
 """Preflight rules on single values: types, choices, ranges, and unknown names. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

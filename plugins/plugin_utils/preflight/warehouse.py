@@ -1,7 +1,5 @@
 """Preflight rules for the warehouse, the directory in which drivers and executors store tables. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

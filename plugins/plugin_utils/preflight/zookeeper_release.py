@@ -1,7 +1,5 @@
 """Preflight rules for the release of ZooKeeper. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ...module_utils.option_values import as_bool

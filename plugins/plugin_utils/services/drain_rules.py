@@ -1,7 +1,5 @@
 """Describe the executors and drivers that remain on a draining worker. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

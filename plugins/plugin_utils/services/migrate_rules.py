@@ -1,7 +1,5 @@
 """Decide whether the daemon implementation can be switched now, and measure the time without a leader. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

@@ -3,8 +3,6 @@
 Steps run one after another. The hosts of one step run in parallel.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

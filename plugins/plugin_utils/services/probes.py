@@ -1,7 +1,5 @@
 """Interpret the results of the module service_probe. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 
@@ -17,7 +15,7 @@ MASTER, WORKER, ZOOKEEPER = (
 GROUPS = {service.main_unit: service.group for service in service_definitions.SERVICES.values()}
 
 #: Host -> unit -> its probed state.
-Survey = Mapping[str, Mapping[str, Mapping[str, Any]]]
+type Survey = Mapping[str, Mapping[str, Mapping[str, Any]]]
 
 
 def to_service_member(host: str, state: Mapping[str, Any], wanted: bool, retain: bool = False) -> Member:

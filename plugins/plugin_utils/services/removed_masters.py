@@ -1,7 +1,5 @@
 """Compare the masters that a master has recorded with the inventory. No I/O."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import TypedDict
@@ -20,7 +18,7 @@ def find_removed_masters(record: bytes, endpoints: Iterable[str], requested: Ite
     """Return the masters in the content of store.json that are not among `endpoints`. Only the `requested` masters are forgotten."""
     try:
         removed = set(map(str, json.loads(record)["masters"]))
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         removed = set()
     for endpoint in endpoints:
         removed -= match_master_urls(removed, endpoint)

@@ -1,7 +1,5 @@
 """Derive the state of the ZooKeeper ensemble from the hosts' probe results."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

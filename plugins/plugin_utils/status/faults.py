@@ -1,7 +1,5 @@
 """Select the faults that would explain a service's problem. sparkd/shared/causes.py omits the problem if one of them is found."""
 
-from __future__ import annotations
-
 from ...module_utils import service_definitions
 from ...module_utils.sparkd.shared import causes
 from .ensemble import build_managed_ensemble

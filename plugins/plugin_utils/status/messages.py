@@ -1,7 +1,5 @@
 """Commands and phrases that the messages of several health rules share."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping

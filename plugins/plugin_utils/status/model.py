@@ -1,7 +1,5 @@
 """The input and the output of the health rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property

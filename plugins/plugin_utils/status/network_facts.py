@@ -4,8 +4,6 @@ Each host looks up its own name and the names of the masters or ZooKeeper server
 The total number of lookups therefore grows linearly with the number of hosts.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 

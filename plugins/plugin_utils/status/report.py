@@ -1,7 +1,5 @@
 """Build the health report, which is plain data in the format that ``SCHEMA`` names."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -12,8 +12,6 @@ docs/reference/status-json.md. If the rule needs new data from the hosts, collec
 The network's rules are in sparkd/shared/network_rules.py, and sparkd/shared/causes.py explains how a rule marks a cause or a symptom.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
@@ -28,7 +26,7 @@ from .report import SCHEMA, build_report
 
 __all__ = ["NO_PYTHON", "RULES", "SCHEMA", "Cluster", "Host", "Problem", "evaluate_health", "format_worker_reset_command", "lacks_python"]
 
-Rule = Callable[[ClusterView, Findings], None]
+type Rule = Callable[[ClusterView, Findings], None]
 
 #: The order of the rules does not affect the report.
 RULES: tuple[Rule, ...] = (

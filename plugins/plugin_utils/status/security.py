@@ -3,14 +3,12 @@
 ``probes`` maps the name of each reachable host to its probe result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from ...module_utils.sparkd.shared import expiry, health
 
-Probes = Mapping[str, Mapping[str, Any]]
+type Probes = Mapping[str, Mapping[str, Any]]
 
 #: The variables that only an explicit false may turn off, each with a certificate file that exists only while the variable is true.
 PROTECTIONS = {"cluster_secure": "web.pem", "spark_separate_users": "application-web.pem", "zookeeper_tls": "zookeeper.pem"}

@@ -1,7 +1,5 @@
 """Render the health report as text for a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Format a plain text table whose columns are as wide as their content."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

@@ -4,9 +4,8 @@ import dataclasses
 
 from core_harness import CoreHarness
 from gateway_harness import described
+from project import require_controller_python
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size
 from sparkd.config.precedence import add_cluster_defaults
 from sparkd.core import events, sizes
 from sparkd.core.features import LIMITS, MASTER_FEATURES
@@ -27,6 +26,10 @@ class SizedCluster(CoreHarness):
     """Hosts are (cores, GiB, GPUs). All jobs use the queue `team`."""
 
     def __init__(self, hosts=((8, 32, 0),) * 3, maximum=100, limits=True, inventory=None, **policy):
+        require_controller_python()
+        from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.sizing import Capacity
+        from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import auto_size
+
         super().__init__(Policy(memory_limits=limits, queues=(Queue("team", 1, maximum),), **policy))
         hardware = {f"w{number}": Capacity(cores, gib * 1024) for number, (cores, gib, _) in enumerate(hosts)}
         request = {"cores": 0, "memory_mb": 0, "services_mb": 1280, "limits": limits}

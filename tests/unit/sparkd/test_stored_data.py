@@ -13,8 +13,8 @@ import worker_harness
 from async_polling import until
 from coordination_suite import Master
 from memory_zookeeper import MemoryZooKeeper
+from project import require_controller_python
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
 from sparkd.coordination import backup, backup_io
 from sparkd.coordination.filesystem.engine import FilesystemEngine
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine
@@ -153,6 +153,9 @@ async def test_a_store_in_zookeeper_opens(fixture: Path, tmp_path: Path, monkeyp
 
 @each_fixture("backup")
 def test_a_backup_has_its_secrets(fixture: Path) -> None:
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
+
     saved, _ = backup_file.parse_and_verify_backup(read_fixture(fixture)["backup.json"])
     names = ["cluster", "rest", "zookeeper"]
     if release_of(fixture) >= (0, 2):
@@ -166,6 +169,9 @@ def test_a_backup_has_its_secrets(fixture: Path) -> None:
 @each_fixture("backup")
 async def test_the_records_of_a_backup_are_restored(fixture: Path, tmp_path: Path) -> None:
     """The field `records` is the unchanged output of `sparkd records export`."""
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
+
     exported = backup.decode(backup_file.decode(read_fixture(fixture)["backup.json"]).records.encode())
     settings = RecoverySettings(mode="FILESYSTEM", directory=tmp_path)
     backup_io.restore_backup_to_store(settings, exported, untouched=True)

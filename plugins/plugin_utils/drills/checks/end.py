@@ -1,7 +1,5 @@
 """Checks of the word count, the recovery directory and the final cleanup. A check without data fails. No I/O."""
 
-from __future__ import annotations
-
 import re
 
 from ....module_utils.drills.records.submissions import FINAL

@@ -1,7 +1,5 @@
 """The input and result types of checks. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Checks of leadership and failover time. A check without data fails. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ....module_utils.observations import Sample, longest_polling_gap_s

@@ -1,7 +1,5 @@
 """Checks of the test application, the spark-shells and a new application. A check without data fails. No I/O."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ....module_utils.observations import longest_job_stall_s

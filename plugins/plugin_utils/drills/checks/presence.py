@@ -1,7 +1,5 @@
 """Checks that all masters and ZooKeeper servers returned, and that the fault took effect. No I/O."""
 
-from __future__ import annotations
-
 from ..records.leader_terms import SILENT_S
 from .evidence import Check, Facts, abbreviate_name_list, check_equal
 

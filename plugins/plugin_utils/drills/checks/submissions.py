@@ -1,7 +1,5 @@
 """Checks of submissions in cluster mode: each driver ran once, and the cluster reports its actual state. No I/O."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from ....module_utils.drills.records.submissions import RUNS_S, SLACK_S, Run, Submission, Submissions

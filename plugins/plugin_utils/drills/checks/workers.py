@@ -1,7 +1,5 @@
 """Checks of workers, executors and resource usage. A check without data fails. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 

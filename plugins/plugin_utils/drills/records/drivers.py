@@ -3,8 +3,6 @@
 Times are in seconds on the monotonic clock of the host that runs the drill's test applications.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Derive from the polls of the masters which master was the leader when, and find periods with no leader or two leaders. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

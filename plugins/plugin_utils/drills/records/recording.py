@@ -1,7 +1,5 @@
 """Parse all files that a drill recorded. Times are in seconds on the monotonic clock of the host that polls the cluster. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -12,7 +10,7 @@ from ....module_utils.observations import History, Load, parse_poll_history, par
 from .drivers import WordCount, Work, parse_directory_listing, parse_recorded_driver_states, parse_wordcount, parse_work_script_output
 from .steps import DrillRecord, parse_start_and_clock_offset, parse_steps
 
-Files = Mapping[str, Sequence[str]]
+type Files = Mapping[str, Sequence[str]]
 
 
 @dataclass

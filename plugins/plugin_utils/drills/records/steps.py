@@ -3,8 +3,6 @@
 Times use the monotonic clock of the host that polls the cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

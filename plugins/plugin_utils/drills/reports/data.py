@@ -3,8 +3,6 @@
 Times are in seconds since the first fault, and are negative before it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from statistics import median

@@ -1,7 +1,5 @@
 """Build and parse report.json. docs/reference/drill-report.md describes its fields. No I/O."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Each cell shows a verdict icon, the main measurement and a small timeline. The l
 reference value for stock Spark, on a logarithmic scale that all drills share.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -72,7 +70,7 @@ class Cell:
         """The checks that fail because the median over these runs exceeds its threshold."""
         try:
             return [check for check in evaluate_medians([run.report for run in self.runs]) if not check.ok]
-        except (BoundsError, OverflowError):
+        except BoundsError, OverflowError:
             return []
 
     @property

@@ -1,7 +1,5 @@
 """Render reports as JUnit XML, with a test suite per drill and a test case per check. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Render the HTML report of one drill from templates/drills/report.html."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Render the templates in templates/drills. All values are escaped, truncated and stripped of control characters."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Summarize the results of several drill runs and of the final cleanup. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

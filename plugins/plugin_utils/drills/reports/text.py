@@ -1,7 +1,5 @@
 """Format reports and summary tables for a terminal. Text from hosts is reduced to single lines. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any

@@ -4,8 +4,6 @@ A timeline has several horizontal lanes on one time axis. It is readable without
 taller and with a cross. Data points with non-numeric times are skipped.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

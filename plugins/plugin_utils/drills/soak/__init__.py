@@ -3,8 +3,6 @@
 Times use the monotonic clock of the host that polls the cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from itertools import pairwise

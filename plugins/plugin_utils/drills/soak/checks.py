@@ -5,8 +5,6 @@ To save memory, the samples are read as a stream, and only the first and last of
 proves nor rules out a violation is counted in the measurements, but does not fail the test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from itertools import islice, pairwise

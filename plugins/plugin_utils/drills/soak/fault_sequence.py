@@ -4,20 +4,16 @@ Faults never overlap: each fault waits until the cluster has recovered from the 
 and a longer test extends the schedule of a shorter test.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from ....module_utils.drills.scene import Fault, Pause, Refusal, Scene, Step, Undo
 from ..definitions import DRILLS
 from ..drill import ANYBODY, JOBS, SUBMISSIONS, Drill
 from ..steps.workers import all_worker_hosts
-
-T = TypeVar("T")
 
 #: The soak test, described as a Drill so that it can be planned like any other drill. The step and check lists are empty: the steps come
 #: from the random schedule, and the checks are in soak/checks.py.
@@ -122,7 +118,7 @@ def parse_minutes_and_seed(minutes: Any, seed: Any) -> tuple[float, int]:
     """Parse the duration and the seed. Raise Refusal if either is invalid."""
     try:
         length = float(minutes)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         length = math.nan
     if not 0 < length <= MINUTES_MAX:
         raise Refusal(f"drill_minutes is {minutes!r}: set the duration in minutes, more than 0, at most {MINUTES_MAX}")
@@ -187,7 +183,7 @@ def scene_with_rotated_hosts(scene: Scene, turn: Turn) -> Scene:
     )
 
 
-def _rotate_items(items: tuple[T, ...], by: int) -> tuple[T, ...]:
+def _rotate_items[T](items: tuple[T, ...], by: int) -> tuple[T, ...]:
     place = by % len(items) if items else 0
     return items[place:] + items[:place]
 

@@ -4,8 +4,6 @@ The steps run before the test applications start. Moving the ZooKeeper leader ca
 one of the two leaders. The drill role then plans again, and repeats this until no setup steps remain.
 """
 
-from __future__ import annotations
-
 from ....module_utils.drills.host import faults
 from ....module_utils.drills.scene import Scene, Step, Wait
 from . import waits as wait_steps

@@ -1,7 +1,5 @@
 """Translate each step into a module call, and its result into a record for steps.jsonl. No I/O."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 The script work.py submits the drivers, and records their IDs and final states. Each work.py command blocks until it is complete.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ....module_utils.drills.host import faults

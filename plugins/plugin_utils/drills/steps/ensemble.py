@@ -1,7 +1,5 @@
 """Steps for the ZooKeeper drills: lost servers, a lost quorum, lost data and slow servers. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 from ....module_utils.drills.host import faults
 from ....module_utils.drills.scene import Fault, Pause, Scene, Step
 from . import waits as wait_steps

@@ -1,7 +1,5 @@
 """The step that holds a job of the test application at a defined stage until the fault. roles/drill/files/load.py responds. No I/O."""
 
-from __future__ import annotations
-
 import json
 
 from ....module_utils.drills.host import faults

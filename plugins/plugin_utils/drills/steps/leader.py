@@ -1,7 +1,5 @@
 """Steps for the drills that kill, stop, pause or isolate the leader, or fill its disk. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 from ....module_utils.drills.host import faults
 from ....module_utils.drills.scene import Pause, Scene, Step
 from . import waits as wait_steps

@@ -1,7 +1,5 @@
 """Steps for the drills that kill a standby, several masters or the only master. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ....module_utils.drills.host import faults

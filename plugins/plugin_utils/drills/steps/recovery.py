@@ -1,7 +1,5 @@
 """Steps for the drills with a single master in recovery mode FILESYSTEM or NONE. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ....module_utils.drills.host import faults

@@ -1,7 +1,5 @@
 """Build the steps in which a drill waits for a condition. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 from ....module_utils.drills.scene import Scene, Wait
 
 #: The timeout for starting a daemon on a busy host.

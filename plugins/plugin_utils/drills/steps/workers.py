@@ -1,7 +1,5 @@
 """Steps for the drills that kill, restart, power off or freeze workers. Times are in seconds. No I/O."""
 
-from __future__ import annotations
-
 from ....module_utils.drills.host import faults
 from ....module_utils.drills.scene import Fault, Pause, Scene, Step
 from . import before as steps_before

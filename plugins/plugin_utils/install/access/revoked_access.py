@@ -1,7 +1,5 @@
 """Collect the revocations and the former users that the masters have. No I/O."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterable, Mapping

@@ -5,8 +5,6 @@ Unix time in ms of the change. A value is newer than another only if a history h
 Every host also keeps the current versions without the fingerprints. They reveal a change that all reachable masters have missed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Collection, Mapping, Sequence
@@ -18,7 +16,7 @@ from ....module_utils.sparkd.core import codec, retired_keys, revocations
 from . import revoked_access
 
 #: The result of the module sparkd_secrets for one host.
-Secrets = Mapping[str, str]
+type Secrets = Mapping[str, str]
 
 REMEDIES = {
     "cluster": "replace the secret with ansible-playbook site.yml -e sparkd_rotate=cluster, or set sparkd_cluster_secret",
@@ -62,7 +60,7 @@ class HostValue:
         """Return a host's value. Stored by 0.5.0 or earlier: a value that the history lacks, which follows all recorded values."""
         try:
             history = {key: int(version) for key, version in json.loads(secrets["history"])[name].items()}
-        except (KeyError, ValueError, TypeError, AttributeError):
+        except KeyError, ValueError, TypeError, AttributeError:
             history = {}
         recorded = bool(history)
         if name == "rest":

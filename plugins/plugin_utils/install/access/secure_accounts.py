@@ -1,7 +1,5 @@
 """Decide which accounts and group memberships a host of a secure cluster lacks. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 `before` has the text of each master's current file, and `after` is the new text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

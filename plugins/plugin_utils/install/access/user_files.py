@@ -1,7 +1,5 @@
 """Compute the arguments of the spark_users module: a host's job accounts and their private files. No I/O."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any
@@ -12,7 +10,7 @@ from ....module_utils.sparkd.core.ownership import CONNECT, SHARED_USER
 from . import revoked_access, web_logins
 from .user_registry import Registry
 
-Variables = Mapping[str, Any]
+type Variables = Mapping[str, Any]
 _DAEMONS = ("spark_user", "spark_group", "spark_master_user", "zookeeper_user")
 
 

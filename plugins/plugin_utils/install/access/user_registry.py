@@ -4,8 +4,6 @@ A number is never reused. It determines the user's uid and, with the registry's 
 again gets a new number, so the old credentials stay invalid and the old files stay with the old uid.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import json
@@ -45,7 +43,7 @@ class Registry:
             generations = frozenset((int(number), int(generation)) for number, generation in found.get("generations", ()))
             names, retired = tuple(map(str, found["names"])), frozenset(map(int, found["retired"]))
             return cls(str(found["key"]), names, retired, generations, int(found.get("first_uid", FIRST_UID)))
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             raise ValueError(
                 "The user registry (sparkd_user_registry, or user-registry.json in a master's secrets) is damaged. "
                 "Copy the file from another master, or delete it and run ansible-playbook site.yml -e @BACKUP."

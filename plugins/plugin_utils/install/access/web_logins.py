@@ -1,7 +1,5 @@
 """Compute the masters' users file and the tokens of a secure cluster. No I/O."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re
@@ -22,7 +20,7 @@ except ImportError:
 else:
     HAS_BCRYPT = True
 
-Revoked = Mapping[str, revocations.Revocation]
+type Revoked = Mapping[str, revocations.Revocation]
 ROLES = ("viewer", "operator")
 #: The shuffle service's account, which can read the secret of every running application.
 SHUFFLE_ACCOUNT = "spark-shuffle"

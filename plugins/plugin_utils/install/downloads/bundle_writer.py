@@ -9,8 +9,6 @@ wheels/         sparkd's dependencies and spark_python_packages by platform, the
 controller/     Ansible and the controller's other packages, for pip's --find-links
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

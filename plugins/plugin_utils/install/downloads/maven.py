@@ -1,7 +1,5 @@
 """Resolve spark_connectors on the controller with the Ivy in Spark's jars, and download the locked jars."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re
@@ -129,7 +127,7 @@ def read_maven_central_url(ivy_jar: Path) -> str:
     try:
         with zipfile.ZipFile(ivy_jar) as archive:
             match = re.search(rb"https://[\w.]+/maven2", archive.read(_IVY_RESOLVER))
-    except (FileNotFoundError, KeyError, zipfile.BadZipFile):
+    except FileNotFoundError, KeyError, zipfile.BadZipFile:
         match = None
     if match is None:
         raise ArtifactError("This build of Spark has no usable jars/ivy-*.jar, which spark_connectors needs. Use spark_extra_jars instead.")

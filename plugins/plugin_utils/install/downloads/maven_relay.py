@@ -1,7 +1,5 @@
 """Serve Maven repositories to Ivy on loopback, so that Ivy gets the logins, proxies and CAs of the controller's other downloads."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import http.server

@@ -3,8 +3,6 @@
 pip cannot resolve for the hosts, because it evaluates markers for the controller. uv gets pip's index settings.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import re

@@ -1,7 +1,5 @@
 """Select the entries of spark_defaults that masters and workers read at startup. No I/O."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Translate inventory variables to the keys that their declarations name. No I/O."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Mapping

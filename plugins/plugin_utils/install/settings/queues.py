@@ -1,7 +1,5 @@
 """Validate the inventory variable spark_queues, and translate the scheduling variables to options of a sparkd master. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

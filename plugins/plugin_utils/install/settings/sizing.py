@@ -3,8 +3,6 @@
 All amounts of memory here are limits of whole processes, with their overhead and their Python workers, unless a name says "heap".
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compute Spark's environment, daemon properties and application defaults from a host's variables."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex
@@ -24,7 +22,7 @@ from .key_values import keys_for_variables, non_default_sparkd_options, variable
 from .queues import queue_options
 from .spark_security import is_secure
 
-Variables = Mapping[str, Any]
+type Variables = Mapping[str, Any]
 
 WAREHOUSE_KEY = "spark.sql.warehouse.dir"
 

@@ -1,12 +1,10 @@
 """Compute the Spark properties of a secure cluster: authentication, port ranges and TLS. No I/O."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping
 from typing import Any
 
-Variables = Mapping[str, Any]
+type Variables = Mapping[str, Any]
 
 CIPHERS = {"gcm": "AES/GCM/NoPadding", "ctr": "AES/CTR/NoPadding"}
 #: Linux assigns this port and higher ports to outgoing connections (net.ipv4.ip_local_port_range).

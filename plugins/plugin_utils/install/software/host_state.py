@@ -1,7 +1,5 @@
 """Build the shell queries for a host's packages and accounts, and parse their output."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 

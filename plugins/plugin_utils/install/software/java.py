@@ -1,7 +1,5 @@
 """Validate the Java version of a host against the installed Spark versions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

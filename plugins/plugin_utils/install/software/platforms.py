@@ -1,7 +1,5 @@
 """The packages that provide Python, Java and the required programs, by distribution family. No I/O."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

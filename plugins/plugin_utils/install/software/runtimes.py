@@ -1,7 +1,5 @@
 """Select the source of a host's Python and Java: an existing installation, else a package, else an archive. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -28,7 +26,7 @@ MIXED_VERSION_EFFECTS = {
 #: The start of a pinned build's directory name. It identifies such a build even after a new release has pinned another.
 _PINNED_NAME = "python-pinned"
 
-Request = Mapping[str, Any]
+type Request = Mapping[str, Any]
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,5 @@
 """Compute the layout of SCALA_HOME for each value of scala_source."""
 
-from __future__ import annotations
-
 import hashlib
 import posixpath
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Build the shell script that inspects a host before it has a usable Python, and parse the script's output. No I/O."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping, Sequence
@@ -14,7 +12,7 @@ from . import platforms
 ROOT = "/opt/spark-ha"
 PYTHON_LINK = f"{ROOT}/python3"
 
-Survey = Mapping[str, Any]
+type Survey = Mapping[str, Any]
 
 # This code must run on every Python 3, so that the version of an old interpreter can be reported.
 _PYTHON_CHECK = """import importlib.util as u, os, sys

@@ -58,7 +58,7 @@ class VerdictResult(TypedDict):
     records: str  # The deployment record that each host gets at the end of the run, as JSON.
 
 
-ProbesByHost = Mapping[str, HostResult]
+type ProbesByHost = Mapping[str, HostResult]
 
 
 def measured_facts(probes: ProbesByHost) -> dict[str, HostFacts]:

@@ -1,7 +1,5 @@
 """Health rules for the auxiliary services of the catalogue, such as the history server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ....module_utils.service_definitions import AUXILIARY, SERVICES, Service

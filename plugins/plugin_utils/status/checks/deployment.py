@@ -1,7 +1,5 @@
 """Health rules for differences between the hosts and the state that site.yml deploys."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

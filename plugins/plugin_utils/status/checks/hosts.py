@@ -1,7 +1,5 @@
 """Health rules for the hosts' reachability, network and disks."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

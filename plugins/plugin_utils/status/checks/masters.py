@@ -1,7 +1,5 @@
 """Health rules for the masters and their latchkeepers."""
 
-from __future__ import annotations
-
 import re
 
 from ....module_utils import service_definitions

@@ -1,7 +1,5 @@
 """Health rules for the cluster's security settings."""
 
-from __future__ import annotations
-
 from ....module_utils.install.access.secret_versions import TITLES
 from ....module_utils.sparkd.shared.health import abbreviate_list
 from .. import security

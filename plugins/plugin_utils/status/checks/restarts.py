@@ -1,7 +1,5 @@
 """The health rule for services that fail at every start."""
 
-from __future__ import annotations
-
 import re
 
 from ....module_utils import service_definitions

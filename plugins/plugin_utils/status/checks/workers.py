@@ -1,7 +1,5 @@
 """Health rules for the workers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

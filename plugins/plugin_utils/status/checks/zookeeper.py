@@ -1,7 +1,5 @@
 """Health rules for the ZooKeeper ensemble."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from project import require_controller_python
 
 from sparkd.config import files
 
@@ -102,6 +103,7 @@ def test_argument_files_are_read_as_java_reads_them(tmp_path: Path) -> None:
 
 
 def test_argument_file_written_by_the_role_round_trips(tmp_path: Path) -> None:
+    require_controller_python()
     from ansible_collections.spark_ha.standalone.plugins.filter.java_options import format_property_argument_file
 
     value = "a\"b\\c\nd\te f#'g"

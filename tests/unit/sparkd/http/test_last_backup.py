@@ -10,9 +10,9 @@ from unittest.mock import Mock
 
 import pytest
 from http_fakes import FakeMaster
+from project import require_controller_python
 from prometheus_client import generate_latest
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
 from sparkd.config.loader import load_master_settings
 from sparkd.coordination import backup_directory
 from sparkd.http.monitoring.last_backup import FILE_NAME
@@ -42,6 +42,9 @@ async def test_the_probe_reads_the_recorded_time_from_the_metrics(tmp_path: Path
 
 @pytest.mark.parametrize(("ages", "limit", "warnings"), [([], 2, 0), ([1], 2, 0), ([3], 2, 1), ([3, 1], 2, 0), ([3, 4], 2, 1), ([3], 0, 0)])
 def test_an_old_backup_is_only_a_warning(ages: list[int], limit: int, warnings: int) -> None:
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Cluster, Host, evaluate_health
+
     def report(probes: list[dict]) -> dict:
         hosts = [Host(f"h{number}", frozenset(), {"address": "h", **probe}) for number, probe in enumerate(probes)]
         return evaluate_health(Cluster("c", "sparkd", "4.3.0", "NONE", "spark://h"), hosts, NOW_S)

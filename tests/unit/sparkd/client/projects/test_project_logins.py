@@ -8,12 +8,12 @@ import subprocess
 from urllib.parse import urlsplit
 
 import pytest
+from project import require_controller_python
 from project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, UV, IndexHandler, pyproject, run, serving
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
 from sparkd.client import ClientError
 
 pytestmark = pytest.mark.extra  # These tests run uv several times each.
@@ -169,6 +169,9 @@ def test_an_unreachable_extra_index_keeps_the_cached_private_package(laptop, pri
 
 @pytest.mark.parametrize("status", [401, 403])
 def test_a_rejected_login_fails_for_the_clusters_packages(laptop, private, statuses, status):
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
+
     statuses["/private"] = status
     with pytest.raises(ArtifactError, match=f"{laptop.url}/private rejected the login"):
         python_lock.resolve_requirements_lock(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])
@@ -194,5 +197,8 @@ def test_an_unknown_log_format_does_not_hide_a_rejection(laptop, private, status
     statuses["/private"] = 403
     with pytest.raises(ClientError, match=r"unknown format.*pip install 'uv=="):
         laptop.send()
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
+
     with pytest.raises(ArtifactError, match="unknown format"):
         python_lock.resolve_requirements_lock(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])

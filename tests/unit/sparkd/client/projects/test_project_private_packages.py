@@ -5,19 +5,18 @@ import json
 import shutil
 
 import pytest
+from project import require_controller_python
 from project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, pyproject
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
 from sparkd.client import ClientError
 from sparkd.shared import index_conflicts
 
 pytestmark = pytest.mark.extra  # These tests run uv several times each.
 
 CONFLICT = r"rates 9\.0 is on \S+/company, but \S+/private has a different package.*UV_INDEX_STRATEGY=first-index"
-TARGET = python_lock.Target(MINOR, "x86_64", 2)
 
 
 @pytest.fixture
@@ -124,6 +123,15 @@ def test_a_build_requirement_comes_from_the_private_index(laptop, private):
         laptop.send()
 
 
+def resolve_on_controller(requirement):
+    """Return the versions that spark_python_packages would install for a requirement."""
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
+
+    target = python_lock.Target(MINOR, "x86_64", 2)
+    return python_lock.locked_versions(python_lock.resolve_requirements_lock([requirement], [target]), target)
+
+
 def test_an_index_like_pytorchs_needs_no_setting(laptop, monkeypatch):
     """Such an index has its own builds with local versions, and copies of old public packages."""
     laptop.publish("torch", "2.0")
@@ -136,17 +144,13 @@ def test_an_index_like_pytorchs_needs_no_setting(laptop, monkeypatch):
     laptop.write({"main.py": "import rates, torch; print(torch.VERSION, rates.VERSION)"})
     assert laptop.output() == "2.0+cpu 2.0"
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url}/whl")
-    assert python_lock.locked_versions(python_lock.resolve_requirements_lock(["torch"], [TARGET]), TARGET) == {
-        "torch": "2.0+cpu",
-        "rates": "2.0",
-        "taxes": "1.0",
-    }
+    assert resolve_on_controller("torch") == {"torch": "2.0+cpu", "rates": "2.0", "taxes": "1.0"}
 
 
 def test_the_clusters_packages_are_rejected_until_a_strategy_is_set(private, monkeypatch):
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", private)
     with pytest.raises(ArtifactError, match=CONFLICT):
-        python_lock.resolve_requirements_lock(["rates"], [TARGET])
+        resolve_on_controller("rates")
     for strategy, expected in (("first-index", "1.0"), ("unsafe-best-match", "9.0")):
         monkeypatch.setenv("UV_INDEX_STRATEGY", strategy)
-        assert python_lock.locked_versions(python_lock.resolve_requirements_lock(["rates"], [TARGET]), TARGET) == {"rates": expected}
+        assert resolve_on_controller("rates") == {"rates": expected}

@@ -8,13 +8,13 @@ import sys
 from pathlib import Path
 
 import pytest
+from project import require_controller_python
 from project_jobs import BUILT, MAIN, MINOR, PATCH, PROJECT, REQUIREMENTS, UV, pyproject, run, serving, tree
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 from secure_web import SecureWeb
 from wheels import wheel
 
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
 from sparkd import cli
 from sparkd.client import ClientError
 from sparkd.client.projects.files import select_working_dir_files
@@ -260,6 +260,9 @@ def test_a_pipenv_lock_gives_its_versions_from_its_index(online):
 
 def on_controller(laptop):
     """Return the version of rates that spark_python_packages installs."""
+    require_controller_python()
+    from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import python_lock
+
     target = python_lock.Target(MINOR, "x86_64", 2)
     archive = python_lock.build_package_archive(
         python_lock.resolve_requirements_lock(["rates"], [target]), target, laptop.top / "controller"
