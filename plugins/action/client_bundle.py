@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from ansible.utils.display import Display
 
@@ -18,7 +18,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import files as config_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import COPIED_FILE
@@ -30,7 +30,6 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands impor
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_registry, web_logins
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.inventory_reader import InventoryReader
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import new_defaults
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.model import format_problems
 
@@ -89,15 +88,16 @@ class ActionModule(HostAction):
 
     def _require_accepted_defaults(self) -> None:
         """Raise ValueError if the bundle would get defaults that the deployed cluster does not have yet."""
-        layouts = self._task_result_field_by_master("deployed_defaults", "layout")
-        masters = {host: cast(LayoutFacts, layout) for host, layout in layouts.items() if layout}
-        # Reading the whole inventory is slow, and only a cluster of an earlier release needs it.
-        if not masters or new_defaults.has_current_defaults(masters.values()):
+        if self.variables["accept_new_defaults"]:
             return
-        inventory = InventoryReader(self._loader, self.task_vars).read_inventory(hosts_with_facts=(), other_groups=(), other_variables=())
-        problems = list(new_defaults.check_masters_have_accepted_defaults(inventory, masters))
-        if problems:
-            raise ValueError(make_commands_runnable(format_problems(problems, inventory.host_names, "on the hosts")))
+        markers = self._task_result_field_by_master("defaults_marker", "content")
+        if any(base64.b64decode(str(content)) == CURRENT_DEFAULTS.encode() for content in markers.values()):
+            return
+        configurations = self._task_result_field_by_master("configuration", "stat")
+        masters = [host for host, status in configurations.items() if status["exists"]]
+        if masters:
+            problem = new_defaults.describe_missing_consent(masters)
+            raise ValueError(make_commands_runnable(format_problems([problem], self.task_vars["groups"]["all"], "on the hosts")))
 
     def _build_bundle_files(self, name: str, existing: Mapping[str, bytes]) -> dict[str, bytes]:
         variables = self.variables

@@ -1,12 +1,7 @@
-"""site.yml stops before it changes the defaults of a cluster that release 0.7.0 has deployed.
-
-The directory records_of_0.7.0 has the masters' files that this release writes. The host's other measurements are samples.
-"""
+"""site.yml stops before it changes the defaults of a cluster that an earlier release has deployed. The measurements are samples."""
 
 import json
-from pathlib import Path
 
-import pytest
 import yaml
 from playing import ROOT, run
 from preflight_samples import sample_facts
@@ -16,13 +11,13 @@ from unreachable import failing_ssh
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS, DEFAULTS_RECORD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import layout_probe
 
-RECORDS = Path(__file__).with_name("records_of_0.7.0")
-ADAPTIVE_DEFAULTS = "spark.executorEnv.SPARKD_DEFAULTS core_mb=0\n"
+#: A part of the file that release 0.7.0 writes in place of the marker.
+OLD_RECORD = '{"spark_shuffle_service": true}'
 STOP = "accept_new_defaults: false"
 
 
-def deployed_facts(root, record, properties, secure):
-    files = {f"etc/spark/{DEFAULTS_RECORD}": record, "etc/spark/spark-defaults.conf": properties, "etc/profile.d/spark-ha.sh": ""}
+def deployed_facts(root, record, secure):
+    files = {f"etc/spark/{DEFAULTS_RECORD}": record, "etc/profile.d/spark-ha.sh": ""}
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
@@ -33,7 +28,7 @@ def deployed_facts(root, record, properties, secure):
     )
 
 
-def choices(directory, record, properties="", secure=True, **variables):
+def choices(directory, record, secure=True, **variables):
     """Run site.yml's checks, and return the output of a run that stops for a missing choice, or an empty string."""
     (directory / "action_plugins").mkdir(exist_ok=True)
     (directory / "action_plugins/preflight_host.py").write_text(STUB)
@@ -44,7 +39,7 @@ def choices(directory, record, properties="", secure=True, **variables):
     variables |= {
         "ansible_ssh_executable": failing_ssh(directory),
         "lock_enabled": False,
-        "sample": deployed_facts(directory / "root", record, properties, secure),
+        "sample": deployed_facts(directory / "root", record, secure),
     }
     groups = {name: {"hosts": {"a": {}, "b": {}, "c": {}}} for name in ("zookeeper", "spark_masters")}
     (directory / "hosts.json").write_text(json.dumps({"all": {"vars": variables}, **groups}))
@@ -58,26 +53,18 @@ def choices(directory, record, properties="", secure=True, **variables):
     return " ".join(output.split()) if code else ""
 
 
-@pytest.mark.parametrize(
-    ("name", "properties", "variables"),
-    [("0.6", ADAPTIVE_DEFAULTS, {"cluster_defaults": "0.6"}), ("secure", "", {"cluster_secure": True})],
-    ids=["0.6", "secure-without-the-line"],
-)
-def test_other_defaults_stop_the_run_until_the_user_accepts_them(tmp_path, name, properties, variables):
-    record = (RECORDS / f"{name}.json").read_text()
-    output = choices(tmp_path, record, properties, **variables)
+def test_an_earlier_release_stops_the_run_until_the_user_accepts_the_defaults(tmp_path):
+    output = choices(tmp_path, OLD_RECORD)
     assert "1 problem on the hosts" in output and STOP in output and "CHANGELOG.md#new-defaults" in output, output
-    assert choices(tmp_path, record, properties, accept_new_defaults=True, **variables) == ""
+    assert choices(tmp_path, OLD_RECORD, accept_new_defaults=True) == ""
 
 
-@pytest.mark.parametrize("record", [(RECORDS / "0.7.json").read_text(), CURRENT_DEFAULTS], ids=["0.7", "accepted"])
-def test_the_current_defaults_need_no_option(tmp_path, record):
-    assert choices(tmp_path, record, ADAPTIVE_DEFAULTS) == ""
+def test_the_current_defaults_need_no_option(tmp_path):
+    assert choices(tmp_path, CURRENT_DEFAULTS) == ""
 
 
 def test_an_open_cluster_also_needs_the_choice_of_security(tmp_path):
-    record = (RECORDS / "open.json").read_text()
-    output = choices(tmp_path, record, secure=False)
+    output = choices(tmp_path, OLD_RECORD, secure=False)
     assert "2 problems on the hosts" in output and STOP in output, output
     assert "set cluster_secure: false" in output and "set cluster_secure: true" in output
-    assert "cluster_secure: not set" in choices(tmp_path, record, secure=False, accept_new_defaults=True)
+    assert "cluster_secure: not set" in choices(tmp_path, OLD_RECORD, secure=False, accept_new_defaults=True)

@@ -94,12 +94,11 @@ def test_a_warning_without_a_value_has_no_empty_field(tmp_path: Path) -> None:
 def test_messages_contain_no_encrypted_value(tmp_path: Path) -> None:
     files = {
         "group_vars/all/main.yml": f"spark_defaults:\n  spark.app.id: 'x-{{{{ vault_id }}}}'\n  spark.yarn.queue: {inline('hunter3')}",
-        "group_vars/all/removed.yml": "spark_inherit_defaults: false\n",
         "group_vars/all/vault.yml": encrypted("vault_id: hunter2-abc\nspark_conf: {a: hunter4}\n"),
     }
     _, output = play(tmp_path, files)
-    assert "spark.app.id, spark.yarn.queue." in output, output
-    assert output.count("Fix:") == 4 and "hunter" not in output, output
+    assert "spark.app.id" in output and "spark.yarn.queue" in output, output
+    assert output.count("Fix:") == 3 and "hunter" not in output, output
 
 
 def test_encrypted_values_are_secrets_under_any_name(tmp_path: Path) -> None:

@@ -3,15 +3,10 @@
 from collections.abc import Iterator
 
 from ...module_utils.formatting import format_name_list
-from ...module_utils.install.settings import recommended
 from ...module_utils.install.settings.property_text import flatten_properties
-from ...module_utils.option_values import as_bool
-from ...module_utils.sparkd.config.portability import is_inheritable, select_portable_defaults
+from ...module_utils.sparkd.config.portability import select_portable_defaults
 from . import owned
 from .model import Inventory, Problem
-
-#: Releases before 0.8.0 could turn the inheritance off with this variable.
-REMOVED_VARIABLE = "spark_inherit_defaults"
 
 
 def check_inherited_defaults(inventory: Inventory) -> Iterator[Problem]:
@@ -20,7 +15,6 @@ def check_inherited_defaults(inventory: Inventory) -> Iterator[Problem]:
     if masters:
         yield from _check_masters_share_defaults(inventory, masters)
         yield from _check_worker_only_defaults(inventory, masters)
-        yield from _check_inheritance_not_disabled(inventory, masters[0])
 
 
 def _host_spark_defaults(inventory: Inventory, host: str) -> dict[str, str]:
@@ -47,16 +41,3 @@ def _check_worker_only_defaults(inventory: Inventory, masters: tuple[str, ...]) 
                 f"but not for the masters: {', '.join(names)}."
             )
             yield Problem(workers, "spark_defaults", "", problem, "also set them for the masters, as in group_vars/all.", warning=True)
-
-
-def _check_inheritance_not_disabled(inventory: Inventory, master: str) -> Iterator[Problem]:
-    """Reject a request to turn the inheritance off, because ignoring it could change the results of jobs."""
-    hosts = tuple(host for host in inventory.spark_hosts() if as_bool(inventory.given[host].get(REMOVED_VARIABLE, True)) is False)
-    if not hosts:
-        return
-    names = ", ".join(filter(is_inheritable, recommended.effective_spark_defaults(inventory.values[master])))
-    problem = "Every job now gets the cluster's Spark properties, however it is submitted."
-    if names:
-        problem += f" Jobs from client bundles and the REST API would gain these properties: {names}."
-    fix = "remove the variable. If a job must not get a property, set another value in that job, or remove it from spark_defaults."
-    yield Problem(hosts, REMOVED_VARIABLE, "false", problem, fix)

@@ -15,7 +15,7 @@ from ...module_utils.preflight.schema.request import (
 from ...module_utils.sparkd import __version__
 from ..install.software import runtimes
 from ..install.software.survey import PYTHON_LINK
-from . import accounts, auto_size, connectors, foreign, host_settings, launcher, network_ports, new_defaults, port_ranges, security_switch
+from . import accounts, auto_size, connectors, foreign, host_settings, launcher, network_ports, port_ranges, security_switch
 from . import defaults as preflight_defaults
 from . import paths as preflight_paths
 from .model import Inventory
@@ -145,7 +145,7 @@ def _build_host_requirements(inventory: Inventory, name: str) -> Profile:
         network=network_ports.required_ports(inventory, name),
         sizes=preflight_defaults.collect_size_settings(inventory, name),
         auto_size=auto_size.build_sizing_request(inventory, name),
-        new_defaults=new_defaults.build_expected_defaults(inventory, name),
+        accept_new_defaults=bool(as_bool(host.get("accept_new_defaults", False))),
         storage=preflight_paths.build_storage_request(inventory, name),
         java_home=host.variable_text("java_home"),
         java_version=as_int(host.get("java_version")) or 0,

@@ -30,10 +30,17 @@
         locks: true
       register: __client_python
 
-    - name: Read which defaults are deployed
-      deployed_defaults:
-        conf_dir: "{{ spark_conf_dir }}"
-      register: __client_deployed_defaults
+    - name: Check whether Spark is configured
+      ansible.builtin.stat:
+        path: "{{ spark_conf_dir }}/spark-defaults.conf"
+        get_checksum: false
+      register: __client_configuration
+
+    - name: Read the marker file of the current defaults
+      untrusted_file:
+        src: "{{ spark_conf_dir }}/.cluster-defaults.json"
+      register: __client_defaults_marker
+      failed_when: false
 
     - name: Read the cluster's portable defaults
       untrusted_file:

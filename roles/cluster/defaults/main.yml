@@ -152,7 +152,7 @@ spark_forget_recovery_mount: "" # A mount point of spark_recovery_directory that
 # Repeat the network test, the verification and the checks of the S3 locations and the catalog on unchanged hosts.
 cluster_repeat_checks: false
 accept_driver_loss: false # Allow a change that loses active drivers or schedules.
-accept_new_defaults: false # Let site.yml apply the current defaults to a cluster that a release before 0.8.0 deployed with other defaults.
+accept_new_defaults: false # Let site.yml apply the current defaults to a cluster that a release before 0.8.0 deployed.
 # Allow a change of spark_daemons, of Spark's minor version or of the security settings even if running applications would fail or lose
 # executors.
 accept_application_loss: false

@@ -666,8 +666,8 @@ argument_specs:
         default: false
       accept_new_defaults:
         description: >-
-          Let site.yml apply the current defaults to a cluster that a release before 0.8.0 deployed with other defaults. Read the changelog
-          first, and set it with -e for one run.
+          Let site.yml apply the current defaults to a cluster that a release before 0.8.0 deployed. Read the changelog first, and set it
+          with -e for one run.
         type: bool
         default: false
       accept_application_loss:

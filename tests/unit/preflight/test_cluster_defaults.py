@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 from inventories import DEFAULT_FEATURES, inventory, one
 from preflight_samples import sample_facts
@@ -23,25 +21,6 @@ TIMEOUT = "spark.dynamicAllocation.cachedExecutorIdleTimeout"
 ALLOCATION = {"spark.dynamicAllocation.enabled": "true", "spark.dynamicAllocation.minExecutors": "1", TIMEOUT: "300s"}
 TRACKING = "spark.dynamicAllocation.shuffleTracking.enabled"
 WITH_SERVICE = {**ALLOCATION, TRACKING: "false", "spark.storage.decommission.shuffleBlocks.enabled": "false"}
-APACHE = {"spark_daemons": "apache", "cluster_secure": False}
-#: A part of the record that release 0.7.0 writes with cluster_defaults: "0.7".
-RECORD_0_7 = {
-    "spark_inherit_defaults": True,
-    "spark_shuffle_service": True,
-    "spark_class_archive": True,
-    "spark_python_packages": ["pandas>=2.2,<3", "pyarrow>=18", "numpy>=1.23.2", "setuptools; python_version >= '3.12'"],
-    "spark_silence_timeout_s": 5,
-    "spark_silence_restarts_drivers": True,
-    "zookeeper_session_timeout_max_ms": 12000,
-    "zookeeper_sync_limit": 10,
-    "zookeeper_init_limit": 30,
-    "zookeeper_leader_timeout_ms": 4000,
-    "spark.dynamicAllocation.enabled": True,
-    "spark.dynamicAllocation.minExecutors": 1,
-    TIMEOUT: "300s",
-    TRACKING: False,
-    "spark.storage.decommission.shuffleBlocks.enabled": False,
-}
 
 
 def default_inventory(variables):
@@ -57,8 +36,8 @@ def needs(variables):
     return {host: requirements.host_requirements(planned, host) for host in planned["hosts"]}
 
 
-def master(record="", adaptive=True, has_spark=True, secure=True, **facts):
-    layout = {"has_spark": has_spark, "defaults_record": record, "has_adaptive_defaults": adaptive}
+def master(record="", has_spark=True, secure=True, **facts):
+    layout = {"has_spark": has_spark, "defaults_record": record}
     return sample_facts(layout=layout, security={"services": ["master"], "secure": secure}, **facts)
 
 
@@ -94,63 +73,21 @@ def test_the_defaults_and_leftover_variables_cause_no_warning(leftover):
     assert rules.run_inventory_checks(default_inventory(leftover)) == []
 
 
-@pytest.mark.parametrize("value", [False, "false", "no"])
-def test_the_inheritance_cannot_be_turned_off(value):
-    properties = {"spark.sql.session.timeZone": "UTC"}
-    problem = one(rules.run_inventory_checks(default_inventory({"spark_inherit_defaults": value, "spark_defaults": properties})))
-    assert (problem.variable, problem.warning) == ("spark_inherit_defaults", False)
-    assert problem.problem.endswith(f"would gain these properties: {', '.join(WITH_SERVICE)}, spark.sql.session.timeZone.")
-
-
 def test_the_apache_daemons_are_open_only_on_request():
     problems = {problem.variable: problem for problem in rules.run_inventory_checks(default_inventory({"spark_daemons": "apache"}))}
     assert (problems["cluster_secure"].value, problems["cluster_secure"].warning) == ("true by default", False)
     assert problems["cluster_secure"].fix.startswith("set cluster_secure: false")
 
 
-@pytest.mark.parametrize(
-    ("variables", "recorded"),
-    [
-        ({}, {}),
-        ({"cluster_defaults": "0.7"}, {}),
-        ({"zookeeper_leader_timeout_ms": 0}, {"zookeeper_leader_timeout_ms": 0}),
-        ({"zookeeper_leader_timeout_ms": 9000}, {}),
-        ({"spark_defaults": {TRACKING: True}}, {TRACKING: "true"}),
-    ],
-)
-def test_a_cluster_with_the_defaults_of_0_7_needs_no_consent(variables, recorded):
-    assert not needs_consent(variables, master(json.dumps(RECORD_0_7 | recorded)))
-
-
-@pytest.mark.parametrize(
-    ("variables", "facts"),
-    [
-        ({"cluster_defaults": "0.7"}, master(json.dumps(RECORD_0_7 | {"zookeeper_leader_timeout_ms": 0}))),
-        ({}, master(json.dumps(RECORD_0_7), adaptive=False)),
-        ({}, master(json.dumps(RECORD_0_7 | {"spark_inherit_defaults": False}))),
-        (APACHE, master(json.dumps(RECORD_0_7 | {"spark_shuffle_service": False}), adaptive=False)),
-        (APACHE, master("", adaptive=False)),
-        ({}, master('{"cluster_sec')),
-        ({}, master("7")),
-    ],
-    ids=["0.6", "explicit-values-without-the-line", "no-inheritance", "apache", "no-record", "truncated", "damaged"],
-)
-def test_other_deployed_defaults_need_consent(variables, facts):
-    assert needs_consent(variables, facts)
-    assert not needs_consent(variables | {"accept_new_defaults": "true"}, facts)
-
-
-def test_the_problem_names_the_settings_that_differ():
-    facts = {MASTER: master(json.dumps(RECORD_0_7 | {"zookeeper_leader_timeout_ms": 0}))}
-    assert one(list(new_defaults.check_new_defaults_accepted(needs({}), facts))).problem.endswith(": zookeeper_leader_timeout_ms.")
-
-
-def test_the_apache_daemons_need_no_adaptive_defaults():
-    assert not needs_consent(APACHE, master(json.dumps(RECORD_0_7), adaptive=False))
+@pytest.mark.parametrize("record", ["", '{"spark_shuffle_service": true}', CURRENT_DEFAULTS[:5]], ids=["missing", "0.7.0", "truncated"])
+def test_a_master_without_the_current_marker_needs_consent(record):
+    assert needs_consent({}, master(record))
+    assert needs_consent({"accept_new_defaults": "false"}, master(record))
+    assert not needs_consent({"accept_new_defaults": "true"}, master(record))
 
 
 def test_consent_is_needed_only_once_and_only_for_an_earlier_deployment():
-    assert not needs_consent({}, master(has_spark=False, adaptive=False))
+    assert not needs_consent({}, master(has_spark=False))
     assert list(new_defaults.check_new_defaults_accepted(needs({}), {MASTER: master(), "spark83": master(CURRENT_DEFAULTS)})) == []
 
 

@@ -13,18 +13,8 @@ from ..schema.request import LayoutRequest
 from . import network_probe
 
 
-def probe_deployed_defaults(conf_dir: str, root: Path) -> LayoutFacts:
-    """Return the input of new_defaults.py."""
-    directory = root / conf_dir.lstrip("/")
-    return {
-        "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
-        "defaults_record": str(untrusted_files.read_text_or_empty(directory / DEFAULTS_RECORD)),
-        "has_adaptive_defaults": "SPARKD_DEFAULTS" in untrusted_files.read_text_or_empty(directory / "spark-defaults.conf"),
-    }
-
-
 def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
-    """Return the input of layout.py.
+    """Return the input of layout.py and new_defaults.py.
 
     Only a master reports the other hosts, so the results of all hosts grow linearly with the cluster.
     """
@@ -45,8 +35,9 @@ def probe_deployed_layout(request: LayoutRequest, root: Path = Path("/")) -> Lay
         "address": own,
         "bindable": [name for name, address in addresses.items() if address == own and network_probe.is_own_non_loopback_address(name)],
         "network_test": read_host_file(network_probe.RECORD).strip(),
+        "has_spark": (root / "etc/profile.d/spark-ha.sh").exists(),
+        "defaults_record": read_host_file(f"{conf}/{DEFAULTS_RECORD}"),
     }
-    result.update(probe_deployed_defaults(conf, root))
     if request["master"]:
         result["addresses"] = " ".join(f"{name}={address}" for name, address in addresses.items())
         result["capacities"] = read_host_file(f"{conf}/{CAPACITY_RECORD}")

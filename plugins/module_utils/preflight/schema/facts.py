@@ -161,7 +161,6 @@ class LayoutFacts(TypedDict, total=False):
     has_spark: bool
     network_test: str
     defaults_record: str
-    has_adaptive_defaults: bool
     # Only a master reports the following keys.
     addresses: str
     capacities: str

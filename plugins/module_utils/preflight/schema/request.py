@@ -119,13 +119,6 @@ class AutoSizeRequest(TypedDict):
     properties: dict[str, str]
 
 
-class NewDefaultsRequest(TypedDict):
-    """The input of new_defaults.py. `expected` has the default of each compared setting that the inventory omits, as text."""
-
-    accepted: bool
-    expected: dict[str, str]
-
-
 class PathUse(TypedDict, total=False):
     """The fields of unit_paths.Use, without the false flags."""
 
@@ -196,7 +189,7 @@ class Profile(TypedDict):
     network: NetworkRequest
     sizes: SizesRequest
     auto_size: AutoSizeRequest | None
-    new_defaults: NewDefaultsRequest
+    accept_new_defaults: bool
     storage: StorageRequest
     java_home: str
     java_version: int
