@@ -24,7 +24,7 @@ main(["ansible-playbook", sys.argv[1]])
 """
 
 
-@pytest.mark.parametrize("playbook", ["site.yml", "playbooks/status.yml", "playbooks/lab/up.yml"])
+@pytest.mark.parametrize("playbook", ["site.yml", "playbooks/drills/leader_kill.yml", "playbooks/lab/up.yml"])
 def test_only_code_for_old_pythons_is_loaded_before_the_error(playbook):
     done = subprocess.run([sys.executable, "-c", PLAYBOOK_ON_OLD_PYTHON, playbook], cwd=ROOT, capture_output=True, text=True, timeout=120)
     assert done.returncode != 0

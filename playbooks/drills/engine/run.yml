@@ -1,7 +1,8 @@
 ---
 # The play that runs every drill. The playbooks in the parent directory set drill_name.
 
-- name: "Drill {{ drill_name | default('(drill_name is not set)') }}"
+# The name uses no filter, because a filter would load the project's filter plugins before the check of the controller's Python.
+- name: "Drill {{ drill_name if drill_name is defined else '(drill_name is not set)' }}"
   hosts: "{{ lookup('spark_ha.standalone.required_hosts') }}"
   gather_facts: false
   strategy: linear
