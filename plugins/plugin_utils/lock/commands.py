@@ -65,7 +65,7 @@ def _parse_lock_record(content: str) -> Record | None:
         _token, boot_id, uptime, text = content.split(" ", 3)
         values = json.loads(text)
         # Unknown keys are ignored, so that a controller with a newer release can share the lock.
-        known: dict[str, Any] = {field.name: (int if field.type == "int" else str)(values[field.name]) for field in fields(Holder)}
+        known: dict[str, Any] = {field.name: (int if field.type is int else str)(values[field.name]) for field in fields(Holder)}
         return Record(Holder(**known), boot_id, float(uptime))
     except ValueError, KeyError, TypeError:
         return None
