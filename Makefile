@@ -235,7 +235,7 @@ integration-extra: downloads $(integration_tools)
 	$(call integration_tests,not (core or gate or interop or slow))
 
 # These unit tests generate fewer cases in `make test`, as the simulations do.
-random_tests = $(sort $(shell grep -rlE '^from (hypothesis|random_budget)' tests/unit --include='test_*.py'))
+random_tests = $(sort $(shell grep -rlE '^from (hypothesis|support.random_budget)' tests/unit --include='test_*.py'))
 .PHONY: gate-tests
 gate-tests: downloads $(integration_tools) workloads unit-oldest
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5

@@ -1,4 +1,4 @@
-"""Make the project's own code importable: the collection by its full name, as Ansible imports it, and the daemons as on a host."""
+"""Settings and hooks for all tests."""
 
 from __future__ import annotations
 
@@ -7,25 +7,19 @@ import fcntl
 import gc
 import inspect
 import os
-import sys
 from collections.abc import Generator
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
-from pathlib import Path
 
 import pytest
 import yaml
 from hypothesis import HealthCheck, given, settings, strategies
-from random_budget import IS_FULL, scale_to_budget
+from support.project import ROOT
+from support.random_budget import IS_FULL, scale_to_budget
 from yaml.constructor import SafeConstructor
 
-pytest_plugins = ["leftovers", "other_users", "strict_skips"]
+pytest_plugins = ["support.leftovers", "support.other_users", "support.strict_skips"]
 # The lab scenarios create containers, so pytest collects them only if the command line names a path in tests/lab.
 collect_ignore = ["lab"]
-
-ROOT = Path(__file__).resolve().parent.parent
-
-for folder in (ROOT / "collections", ROOT / "daemons", ROOT / "tests" / "unit", ROOT / "tests" / "unit" / "sparkd"):
-    sys.path.insert(0, str(folder))
 
 # Ansible's programs would take an installed collection first.
 os.environ["ANSIBLE_COLLECTIONS_PATH"] = str(ROOT / "collections")

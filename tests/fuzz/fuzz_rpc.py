@@ -31,10 +31,10 @@ from unittest import mock
 from sparkd.rpc.java import reader
 
 ROOT = Path(__file__).resolve().parents[2]
-for folder in (ROOT / "daemons", ROOT / "tests" / "unit" / "sparkd"):
+for folder in (ROOT / "daemons", ROOT / "tests"):
     sys.path.insert(0, str(folder))
 
-from java_graphs import difference, random_graph, recorded
+from support.daemons.java_graphs import difference, random_graph, recorded
 
 from sparkd.rpc.java.graph import StreamError
 from sparkd.rpc.java.reader import deserialize

@@ -7,18 +7,12 @@ from __future__ import annotations
 
 import os
 import shutil
-import sys
 from collections.abc import Generator, Iterator, Mapping
 from pathlib import Path
 
-import deployed_worker
-import live_files
 import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-sys.path.insert(0, str(Path(__file__).resolve().parent / "helpers"))
-
 from ensemble import Ensemble, find_jars
+from support import deployed_worker, live_files
 
 from sparkd.up import LocalCluster
 

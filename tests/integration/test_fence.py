@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from ensemble import Ensemble
 from masters import Masters, Watch, find_spark
-from polling import DEADLINE_S, until
+from support.polling import DEADLINE_S, until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import query_master_health
 from latchkeeper import rules, zk

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import project
 import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
+from support import project
 
 pytest.importorskip("sphinx", reason="no Sphinx: run scripts/bootstrap docs")
 script = project.script("docs")

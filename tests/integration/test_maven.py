@@ -10,7 +10,7 @@ import zipfile
 from collections import defaultdict
 
 import pytest
-from data_servers import spark_home
+from support.data_servers import spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.action.bundle_write import Contents
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras

@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from certificates import Authority
-from inventories import SMALL_CLUSTER
-from preflight_samples import sample_facts
+from support.certificates import Authority
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import build_launcher_script
 from sparkd.config import loader, sources
@@ -203,7 +203,7 @@ def options(env: dict[str, str]) -> dict[str, str]:
 
 
 def test_jobs_inherit_the_same_variables_from_loopback_and_deployed_workers(rendered: Path, tmp_path: Path) -> None:
-    """If this test fails, add the new variable to tests/deployed_worker.py, or to `unused_by_jobs`."""
+    """If this test fails, add the new variable to tests/support/deployed_worker.py, or to `unused_by_jobs`."""
     unused_by_jobs = {"SCALA_HOME", "SPARK_DAEMON_MEMORY", "SPARK_MASTER_HOST", "SPARK_MASTER_PORT", "SPARK_MASTER_WEBUI_PORT"}
     unused_by_jobs |= {"SPARK_WORKER_DIR", "SPARK_WORKER_PORT", "SPARK_WORKER_WEBUI_PORT"}
     unit = (ROOT / "templates/systemd/spark-worker.sparkd.service.j2").read_text()

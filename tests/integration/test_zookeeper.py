@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from ensemble import Ensemble, Server
 from kazoo.client import KazooClient
-from polling import until
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import plan_membership_change
 from probes import fourletter

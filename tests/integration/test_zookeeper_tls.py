@@ -18,7 +18,7 @@ import jinja2
 import pytest
 import yaml
 from ensemble import START_TIMEOUT_S, Ensemble, Server, connect
-from inventories import PLAIN
+from support.inventories import PLAIN
 from zookeeper_release import VERSION, fetch_release_jars
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_properties

@@ -9,9 +9,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from data_servers import CACHE, spark_home
 from labs import GATEWAY, Lab
 from spark_runtimes import older_java_home, older_python
+from support.data_servers import CACHE, spark_home
 
 HOSTS_PYTHON = "3.11"
 HOSTS_JAVA = "17"

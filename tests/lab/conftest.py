@@ -4,14 +4,10 @@ import contextlib
 import fcntl
 import os
 import shutil
-import sys
 
 import pytest
-from data_servers import CACHE
 from labs import ROOT, Lab
-
-# The scenarios also use the helpers of the integration tests.
-sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tests/integration/helpers")]
+from support.data_servers import CACHE
 
 STATE_DIRECTORY = ROOT / ".cache/lab"
 #: The timeout of a scenario's first test includes the deployment.

@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
+from support.inventories import SMALL_CLUSTER
 from unreachable import failing_ssh
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import access, file

@@ -11,9 +11,9 @@ import threading
 from pathlib import Path
 
 import pytest
-from certificates import Authority
 from cryptography import x509
 from playing import run
+from support.certificates import Authority
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 

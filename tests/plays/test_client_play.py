@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from client_bundles import SPARK_SECRET, deploy, play
-from computed_defaults import portable_defaults
+from support.computed_defaults import portable_defaults
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, python_packages
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import names, pem

@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 
 import pytest
-import readme
 import yaml
-from inventories import DEFAULT_FEATURES
 from playing import run
+from support import readme
+from support.inventories import DEFAULT_FEATURES
 from unreachable import failing_ssh
 
 DEFAULTS = {name: value for name, value in DEFAULT_FEATURES.items() if name != "spark_daemons"} | {

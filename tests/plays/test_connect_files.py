@@ -13,9 +13,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from certificates import Authority
-from inventories import SMALL_CLUSTER
 from playing import run
+from support.certificates import Authority
+from support.inventories import SMALL_CLUSTER
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings
 

@@ -6,9 +6,9 @@ import json
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
-from preflight_samples import sample_facts
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 
 
 @pytest.mark.parametrize("has_digest", [True, False])

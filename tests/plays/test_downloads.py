@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from project import as_ansible
+from support.project import as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from polling import until
-from project import as_ansible
+from support.polling import until
+from support.project import as_ansible
 
 ROOT = Path(__file__).resolve().parents[2]
 MODULE = as_ansible("drill_fault")

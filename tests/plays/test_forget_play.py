@@ -3,8 +3,8 @@
 import json
 import sys
 
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
+from support.inventories import SMALL_CLUSTER
 
 from sparkd.coordination.zookeeper.snapshot_files import SnapshotFiles, read_store_json
 

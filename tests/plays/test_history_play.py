@@ -12,8 +12,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import ROOT, RUNUSER, run
+from support.inventories import SMALL_CLUSTER
 
 
 @pytest.mark.gate

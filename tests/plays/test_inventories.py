@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from project import ROOT, specified
+from support.project import ROOT, specified
 
 LABS = ("lab", "single", "shared")
 BIN = Path(sys.executable).parent

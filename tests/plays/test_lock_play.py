@@ -10,7 +10,7 @@ import sys
 
 import pytest
 from playing import ROOT
-from polling import until
+from support.polling import until
 
 PLAYBOOK = """
 - hosts: zookeeper:spark_masters:spark_workers

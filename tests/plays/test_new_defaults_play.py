@@ -4,8 +4,8 @@ import json
 
 import yaml
 from playing import ROOT, run
-from preflight_samples import sample_facts
 from preflight_stubs import STUB, VERDICT
+from support.preflight_samples import sample_facts
 from unreachable import failing_ssh
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS, DEFAULTS_RECORD

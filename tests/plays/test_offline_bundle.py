@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 from login_server import HEADER, SECRET, Server, files_with_the_password
-from project import ROOT, as_ansible
+from support.project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, wheels

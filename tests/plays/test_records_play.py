@@ -4,10 +4,10 @@ import json
 
 import pytest
 import yaml
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
-from preflight_samples import sample_facts
 from preflight_stubs import STUB, VERDICT
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 from unreachable import failing_ssh
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file, records

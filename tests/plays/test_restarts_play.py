@@ -8,9 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import run
-from preflight_samples import sample_facts
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 
 SYSTEMCTL = """#!/bin/sh
 printf 'LoadState=loaded\\nActiveState=active\\nUnitFileState=enabled\\nMainPID=1\\nFragmentPath=%s\\n' "$0.unit"

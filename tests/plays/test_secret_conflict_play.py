@@ -8,10 +8,10 @@ from datetime import UTC, datetime
 
 import pytest
 import yaml
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
-from preflight_samples import sample_facts
 from preflight_stubs import STUB, VERDICT
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 from unreachable import failing_ssh
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS

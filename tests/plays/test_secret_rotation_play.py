@@ -7,9 +7,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import run
-from polling import until
+from support.inventories import SMALL_CLUSTER
+from support.polling import until
 
 from sparkd.rpc.control import WrongSecret, connect
 from sparkd.up import LocalCluster

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 from playing import run
-from preflight_samples import sample_facts
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
 from sparkd.coordination import backup, records

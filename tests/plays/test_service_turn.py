@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 from fake_services import Cluster
-from project import as_ansible
+from support.project import as_ansible
 
 MODULE = as_ansible("service_turn")
 SYSTEMCTL = """#!/bin/sh

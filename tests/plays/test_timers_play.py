@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
+from support.inventories import SMALL_CLUSTER
 
 from sparkd.config.files import read_secret
 from sparkd.config.named_urls import read_named_urls

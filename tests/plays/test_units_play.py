@@ -14,10 +14,10 @@ from unittest.mock import Mock
 
 import pytest
 import yaml
-from certificates import Authority
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
-from preflight_samples import sample_facts
+from support.certificates import Authority
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import launcher

@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from memory_zookeeper import MemoryZooKeeper
 from sim_runtime import Process, Runtime
+from support.memory_zookeeper import MemoryZooKeeper
 
 from sparkd.coordination import backup
 from sparkd.coordination.api import CoordinationError, MasterAddress, Misconfigured

@@ -9,8 +9,8 @@ import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from memory_engine import MemoryEngine, MemoryEnsemble, _Latch
 from sim_runtime import Process, Runtime
+from support.memory_engine import MemoryEngine, MemoryEnsemble, _Latch
 
 from sparkd.coordination import lease, records
 from sparkd.coordination.api import Loaded, NotLeader, StoreUnavailable

@@ -2,7 +2,7 @@
 
 import os
 
-from random_budget import scale_to_budget
+from support.random_budget import scale_to_budget
 
 
 def seeds_of(variable, full_count):

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
 from sim_seeds import seeds_of
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.effects import EndProcess, LaunchDriver, LaunchExecutor, NotifyApplication, Outcome

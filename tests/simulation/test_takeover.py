@@ -3,8 +3,8 @@
 import asyncio
 
 import pytest
-from memory_zookeeper import MemoryZooKeeper
 from sim_data_loss import DRIVERS, Scenario
+from support.memory_zookeeper import MemoryZooKeeper
 
 PROBE = "sparkd.coordination.zookeeper.engine._accepts_tcp_connections"
 

@@ -2,7 +2,7 @@
 
 import subprocess
 
-from data_servers import block
+from support.data_servers import block
 
 
 def run_command(heading, replacements, directory):

@@ -31,8 +31,8 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent.parent
-TEST_FOLDERS = ("", "integration", "integration/helpers", "simulation", "unit", "unit/sparkd")
-for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", ROOT / "collections", HERE):
+TEST_FOLDERS = ("", "integration", "integration/helpers", "simulation")
+for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", ROOT / "collections", ROOT / "roles/drill/files", HERE):
     sys.path.insert(0, str(folder))
 # The editable installation in .venv would supply the modules that an earlier commit lacks.
 sys.meta_path[:] = [finder for finder in sys.meta_path if not finder.__module__.startswith("__editable__")]
@@ -44,8 +44,8 @@ import sparkd_rows
 from apache import Apache
 from ensemble import Ensemble, find_jars
 from masters import find_spark
-from polling import until
 from pyspark_apps import Application, spark_home
+from support.polling import until
 from table import Row, text
 
 from sparkd.up import LocalCluster

@@ -1,6 +1,6 @@
 """Measurements of Spark applications on both daemon implementations, with fake drivers and workers and with a real application.
 
-The fakes (tests/unit/sparkd/spark_peers.py) run in this process, so their cost is included in both results.
+The fakes (tests/support/daemons/spark_peers.py) run in this process, so their cost is included in both results.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from pyspark_apps import Application
-from spark_peers import FakeApp, FakeWorker, shipped
+from support.daemons.spark_peers import FakeApp, FakeWorker, shipped
 
 from sparkd.rpc.spark import codec
 from sparkd.rpc.spark import messages as m

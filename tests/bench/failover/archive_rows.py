@@ -13,8 +13,8 @@ from apache import Apache
 from application_rows import SHORT_JOBS, TIMEOUT_S
 from archived_homes import add_archive, cluster_of, linked_home
 from ensemble import Ensemble
-from polling import until
 from spark_programs import home_of
+from support.polling import until
 
 from sparkd.client import new_request_id
 from sparkd.up import LocalCluster

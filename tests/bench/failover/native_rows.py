@@ -15,8 +15,8 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 import job_rows
-from data_servers import CACHE, spark_home
 from job_rows import Variant
+from support.data_servers import CACHE, spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts

@@ -6,7 +6,7 @@ import asyncio
 import time
 from pathlib import Path
 
-from spark_peers import FakeApp
+from support.daemons.spark_peers import FakeApp
 
 from sparkd.core import events
 from sparkd.core.cluster import Cluster

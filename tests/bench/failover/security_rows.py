@@ -6,8 +6,8 @@ import secrets
 from pathlib import Path
 from typing import Any
 
-from certificates import Authority
 from pyspark_apps import Application
+from support.certificates import Authority
 
 from sparkd.config.values import parse_token_key
 from sparkd.http.security.auth import sign

@@ -7,7 +7,7 @@ import sys
 import time
 from pathlib import Path
 
-from worker_harness import Master, command, ref, settings, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, until, working
 
 DRIVERS, WINDOW_S = 32, 30.0
 #: Like PySpark's daemon, each driver has forks that share its memory. Those are the most expensive processes to measure.

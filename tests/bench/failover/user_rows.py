@@ -10,7 +10,7 @@ from pathlib import Path
 
 import security_rows
 import sparkd_rows
-from gateway_harness import Driver, submission
+from support.daemons.gateway_harness import Driver, submission
 
 from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User

@@ -20,10 +20,9 @@ from pathlib import Path
 from statistics import quantiles
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "daemons"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from http_fakes import FakeMaster, master_settings
+from support.daemons.http_fakes import FakeMaster, master_settings
 
 from sparkd.core.effects import Answer
 from sparkd.core.events import SubmitDriver, WorkerRegistered

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 from apache_master import ApacheMaster
-from spark_peers import FakeApp, FakePeer, FakeWorker
 from spark_programs import python_home
+from support.daemons.spark_peers import FakeApp, FakePeer, FakeWorker
 
 from sparkd.up import LocalCluster
 

@@ -8,9 +8,9 @@ import pytest
 from apache_master import ApacheMaster, ApacheWorker
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS
-from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from sparkd.processes.launching.launch import MODULE_OPTIONS

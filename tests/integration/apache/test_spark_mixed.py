@@ -12,16 +12,16 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import deployed_worker
 import interop_auth
 import pytest
 from apache_master import ApacheMaster, ApacheWorker
 from cluster_helpers import leading
 from interop_auth import LocalCluster
-from polling import until
 from pyspark_apps import PROGRAM, Application, environment
 from spark_programs import LINES, python_home
 from spark_runtimes import runtime_variables, spark_environ
+from support import deployed_worker
+from support.polling import until
 
 pytestmark = pytest.mark.interop
 MARGIN_S = 180.0  # JVMs on a loaded machine

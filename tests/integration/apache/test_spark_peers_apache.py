@@ -1,4 +1,4 @@
-"""Validates the fakes in tests/unit/sparkd/spark_peers.py against Apache's Master, so that unit tests can rely on them."""
+"""Validates the fakes in tests/support/daemons/spark_peers.py against Apache's Master, so that unit tests can rely on them."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 from apache_master import ApacheMaster
-from spark_peers import FakeApp, FakePeer, FakeSubmitter, FakeWorker
 from spark_programs import LINES, python_home
 from spark_runtimes import spark_minor_version
+from support.daemons.spark_peers import FakeApp, FakePeer, FakeSubmitter, FakeWorker
 
 from sparkd.rpc.spark.messages import (
     ApplicationFinished,

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from async_polling import until
-from coordination_suite import Master, contents
 from ensemble import Ensemble
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master, contents
 
 from sparkd import cli
 from sparkd.coordination import backup, backup_io, records

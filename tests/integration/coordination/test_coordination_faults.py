@@ -6,10 +6,10 @@ import asyncio
 from contextlib import suppress
 
 import pytest
-from async_polling import until
-from coordination_suite import contents
 from ensemble import Ensemble
 from kazoo.exceptions import NotEmptyError
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import contents
 from zookeeper_harness import ZookeeperHarness
 
 from sparkd.coordination.api import Interrupted, NotLeader, StoreUnavailable

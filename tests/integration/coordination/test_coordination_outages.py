@@ -13,10 +13,10 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
-from async_polling import until
-from coordination_suite import Master
 from ensemble import Ensemble, Server
 from kazoo.client import KazooClient
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master
 
 from sparkd.coordination.api import CoordinationError
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine

@@ -7,9 +7,9 @@ import subprocess
 import sys
 
 import pytest
-from async_polling import until
 from ensemble import Ensemble
 from helper_files import HELPERS
+from support.daemons.async_polling import until
 from zookeeper_harness import Proxy
 
 from sparkd.coordination import lease

@@ -11,10 +11,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from certificates import Authority
 from cluster_helpers import leading, standing_by
 from fenced_cluster import FencedCluster, fence_processes
-from polling import until
+from support.certificates import Authority
+from support.polling import until
 
 from sparkd import fence
 from sparkd.config.loader import load_recovery_settings

@@ -13,14 +13,14 @@ from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
-from async_polling import until
-from coordination_suite import *  # noqa: F403
-from coordination_suite import EngineHarness, Master, contents, refuses
 from ensemble import Ensemble
 from helper_files import HELPERS
 from kazoo.exceptions import NoAuthError
-from polling import DEADLINE_S
-from stored_records import STORED, check
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import *  # noqa: F403
+from support.daemons.coordination_suite import EngineHarness, Master, contents, refuses
+from support.daemons.stored_records import STORED, check
+from support.polling import DEADLINE_S
 from zookeeper_harness import ZookeeperHarness
 
 from sparkd import cli

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from cluster_helpers import leading
 from fenced_cluster import FencedCluster, fence_processes
-from polling import until
+from support.polling import until
 
 from sparkd.coordination.zookeeper import latch_record as latchrecord
 from sparkd.up import LocalCluster

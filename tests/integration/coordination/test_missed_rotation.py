@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import pytest
-from polling import until
+from support.polling import until
 
 from sparkd.core import cluster_secrets, retired_keys
 from sparkd.core.revocations import fingerprint

@@ -4,7 +4,7 @@ import os
 
 import pytest
 from cluster_helpers import leading
-from polling import DEADLINE_S, until
+from support.polling import DEADLINE_S, until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import Service, query_master_health
 from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import query_master

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import LeaderMonitor, Traces, leading
-from polling import until
 from pyspark_apps import Application
 from spark_programs import LINES, python_home
+from support.polling import until
 
 from sparkd.settings import RecoverySettings
 from sparkd.up import LocalCluster

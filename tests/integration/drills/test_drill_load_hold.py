@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 from drill_harness import Plantable, Recorder
-from polling import until
 from pyspark_apps import spark_home
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Scene
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import Job, Load, parse_test_application_log

@@ -12,7 +12,7 @@ import pytest
 from drill_harness import ObserverHost, evaluated, failed
 from ensemble import Ensemble
 from masters import Masters, find_spark
-from polling import until
+from support.polling import until
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ import time
 from pathlib import Path
 from types import TracebackType
 
-import deployed_worker
 import interop_auth
 from spark_runtimes import runtime_variables
+from support import deployed_worker
 
 START_S = 90.0  # a JVM on a loaded host of two cores
 

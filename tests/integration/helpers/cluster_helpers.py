@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import TracebackType
 
-from polling import until
+from support.polling import until
 
 from sparkd.client.rest import Refused
 from sparkd.up import LocalCluster, Master

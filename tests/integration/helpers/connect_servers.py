@@ -18,8 +18,8 @@ from typing import Any
 import jinja2
 import pytest
 from ansible.plugins.filter.urlsplit import split_url
-from inventories import PLAIN
 from pyspark_apps import environment
+from support.inventories import PLAIN
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties

@@ -3,20 +3,13 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 import aiohttp
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "daemons"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
-
 from apache_master import ApacheMaster
 from differential_core import Placement, Size
-from spark_peers import HOST, FakeApp, FakePeer, FakeWorker
+from support.daemons.spark_peers import HOST, FakeApp, FakePeer, FakeWorker
 
 from sparkd.core.values import WorkerInfo
 from sparkd.rpc.spark import messages as m

@@ -16,8 +16,8 @@ from typing import Any, Self
 
 import planted
 from cluster_helpers import leading, standing_by
-from polling import until
 from pyspark_apps import JAVA, environment
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import evaluate_drill
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evidence import Check

@@ -6,10 +6,10 @@ import socket
 import subprocess
 from pathlib import Path
 
-from polling import until
 from pyspark_apps import JAVA
 from spark_programs import MARGIN_S
 from spark_runtimes import spark_environ
+from support.polling import until
 
 from sparkd.localcluster.spec import free_ports
 from sparkd.rpc.spark.auth_settings import cipher_properties

@@ -17,8 +17,8 @@ from typing import Any
 
 import interop_auth
 import pytest
-from polling import until
 from spark_runtimes import runtime_variables
+from support.polling import until
 
 #: Files that a SparkContext without SQL never loads.
 NOT_NEEDED = re.compile(

@@ -10,10 +10,10 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from data_servers import NO_METADATA, ROOT, relay, spark_home
-from inventories import SMALL_CLUSTER
 from local_path_jobs import OPTIONS
 from spark_runtimes import runtime_variables
+from support.data_servers import NO_METADATA, ROOT, relay, spark_home
+from support.inventories import SMALL_CLUSTER
 
 from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar

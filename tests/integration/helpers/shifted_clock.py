@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from polling import is_running
+from support.polling import is_running
 
 
 class ShiftedClock:

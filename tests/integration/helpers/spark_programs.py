@@ -8,7 +8,6 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import urllib.request
 import uuid
 import zipfile
@@ -18,13 +17,10 @@ from pathlib import Path
 import pytest
 from cluster_helpers import leading
 from interop_auth import LocalCluster
-from polling import until
 from pyspark_apps import environment, spark_home
-from spark_runtimes import jdk_program, spark_environ
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "roles" / "drill" / "files"))
-
 from shell import PROMPT, Shell, ShellError
+from spark_runtimes import jdk_program, spark_environ
+from support.polling import until
 
 #: Minor version -> the environment variable with its Spark home. The first entry is the default version.
 VARIABLES = {"4.3": "SPARK_HOME", "3.5": "SPARK_HOME_3_5", "3.4": "SPARK_HOME_3_4"}

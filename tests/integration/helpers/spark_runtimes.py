@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from project import script
+from support.project import script
 
 from sparkd.shared.versions import parse_version, spark_supports_python, to_minor_version
 

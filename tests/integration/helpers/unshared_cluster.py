@@ -5,9 +5,9 @@ import shlex
 import subprocess
 from pathlib import Path
 
-import deployed_worker
 import pytest
 from spark_runtimes import runtime_variables
+from support import deployed_worker
 
 from sparkd.up import LocalCluster
 

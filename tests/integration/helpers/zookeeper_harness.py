@@ -8,11 +8,11 @@ import itertools
 from collections.abc import Sequence
 from typing import Any
 
-from async_polling import until
-from coordination_suite import EngineHarness, Master
 from ensemble import Ensemble
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import EngineHarness, Master
 
 from sparkd.coordination.api import Engine
 from sparkd.coordination.zookeeper.client import Bridge, Op, Unanswered

@@ -4,9 +4,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from inventories import DEFAULTS
-from project import script
 from spark_programs import home_of
+from support.inventories import DEFAULTS
+from support.project import script
 
 VERSION = DEFAULTS["zookeeper_version"]
 #: The tarball also has the dependencies with the scope provided. Its Logback would write debug messages without a configuration file.

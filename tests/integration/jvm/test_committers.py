@@ -4,8 +4,8 @@ import re
 import subprocess
 
 import pytest
-from project import ROOT
 from spark_programs import home_of
+from support.project import ROOT
 
 from sparkd.shared import writes_jar
 

@@ -2,7 +2,7 @@
 
 import subprocess
 
-from project import ROOT
+from support.project import ROOT
 
 
 def test_a_new_build_changes_no_jar():

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import airflow_tasks
 import pytest
-from certificates import Authority
 from cluster_helpers import standing_by
 from interop_auth import SECRET
-from polling import until
 from pyspark_apps import environment, spark_home
+from support.certificates import Authority
+from support.polling import until
 
 from sparkd.config.values import parse_token_key
 from sparkd.http.security.auth import sign

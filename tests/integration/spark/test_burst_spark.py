@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from polling import until
 from pyspark_apps import spark_home
 from spark_programs import MARGIN_S, kill_leader
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 import yaml
-from certificates import Authority
 from connect_servers import ROOT, Processes, host_variables, render
-from polling import until
 from spark_programs import MARGIN_S, home_of
+from support.certificates import Authority
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 from connect_servers import Client, Processes, host_variables
-from polling import until
 from pyspark_apps import JAVA
 from s3_jobs import install
 from spark_programs import MARGIN_S
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from sparkd.config import files

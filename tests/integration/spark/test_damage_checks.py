@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
-from polling import until
-from project import ROOT
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
+from support.polling import until
+from support.project import ROOT
 
 from sparkd.client import wait_until_ended
 from sparkd.up import LocalCluster

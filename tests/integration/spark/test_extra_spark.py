@@ -10,12 +10,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import fake_launcher
 import pytest
-from computed_defaults import portable_defaults
-from inventories import CLUSTER_VARIABLES
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import spark_environ
+from support.computed_defaults import portable_defaults
+from support.daemons import fake_launcher
+from support.inventories import CLUSTER_VARIABLES
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import flatten_properties

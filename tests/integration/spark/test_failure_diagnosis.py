@@ -5,8 +5,8 @@ import subprocess
 import sys
 
 import pytest
-from polling import until
 from spark_programs import MARGIN_S, home_of
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

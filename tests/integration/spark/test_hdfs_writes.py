@@ -4,12 +4,12 @@ import signal
 import subprocess
 
 import pytest
-from data_servers import running
 from helper_files import HELPERS
-from project import script
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import jdk_program
+from support.data_servers import running
+from support.project import script
 
 from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar

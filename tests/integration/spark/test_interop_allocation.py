@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from polling import until
 from pyspark_apps import Application
 from spark_programs import MARGIN_S, VARIABLES, home_of, kill_leader, shuffle_service, two_line_cluster
+from support.polling import until
 
 from sparkd.localcluster.spec import free_ports
 from sparkd.up import LocalCluster

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from polling import is_running, until
 from spark_programs import MARGIN_S, VARIABLES, Submission, application_jar, home_of, kill_leader, two_line_cluster
+from support.polling import is_running, until
 
 from sparkd.up import LocalCluster
 

@@ -11,10 +11,10 @@ from typing import Any
 
 import interop_auth
 import pytest
-from polling import until
 from pyspark_apps import Application
 from spark_programs import MARGIN_S, VARIABLES, home_of, kill_leader, two_line_cluster
 from spark_runtimes import runtime_variables
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from polling import until
 from spark_programs import VARIABLES, Session, home_of, kill_leader, two_line_cluster
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

@@ -3,13 +3,13 @@
 import subprocess
 import sys
 
-import live_files
 import pytest
 from connect_servers import Processes, host_variables
-from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import spark_environ
+from support import live_files
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from sparkd.client import Client, request, wait_until_ended

@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from helper_files import HELPERS
 from local_path_jobs import submit
-from polling import until
 from spark_programs import MARGIN_S, home_of
+from support.polling import until
 from unshared_cluster import UnsharedCluster
 
 WRITES = ("parquet", "append", "leftover", "partitioned", "dynamic", "algorithm 2", "rdd", "rdd with a factory", "stream")

@@ -8,13 +8,13 @@ import subprocess
 
 import pytest
 from connect_servers import Processes, host_variables, render
-from data_servers import NO_METADATA, block, recipes, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS, submit
-from polling import until
 from s3_jobs import client_environment, install
 from spark_programs import MARGIN_S
 from spark_runtimes import spark_environ
+from support.data_servers import NO_METADATA, block, recipes, seaweedfs
+from support.polling import until
 from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe

@@ -11,8 +11,8 @@ from datetime import date, timedelta
 from pathlib import Path
 
 from http_receiver import receiving
-from project import ROOT
 from pyspark_apps import spark_home
+from support.project import ROOT
 
 from sparkd.up import LocalCluster
 

@@ -13,8 +13,8 @@ from pathlib import Path
 import pyarrow.parquet
 import pytest
 from http_receiver import receiving
-from project import ROOT
 from spark_programs import home_of
+from support.project import ROOT
 
 from sparkd.up import LocalCluster
 

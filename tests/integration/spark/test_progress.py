@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import standing_by
-from polling import until
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import spark_environ
-from terminals import open_terminal
+from support.polling import until
+from support.terminals import open_terminal
 
 from sparkd.up import LocalCluster
 

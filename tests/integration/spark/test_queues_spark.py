@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pyspark_apps
 import pytest
-from polling import until
 from pyspark_apps import Application
 from spark_programs import LINES, MARGIN_S, python_home
 from spark_runtimes import spark_environ
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

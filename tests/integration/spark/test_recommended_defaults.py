@@ -8,12 +8,12 @@ import subprocess
 import interop_auth
 import jinja2
 import pytest
-from computed_defaults import portable_defaults
 from helper_files import HELPERS
-from project import ROOT
 from pyspark_apps import JAVA, environment
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import jdk_program, spark_environ
+from support.computed_defaults import portable_defaults
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.job_defaults import HIDDEN_WARNINGS
 from sparkd.config.precedence import add_cluster_defaults

@@ -5,12 +5,12 @@ import subprocess
 import sys
 import time
 
-import fake_launcher
 import pytest
-from deployed_worker import scratch_dir
 from per_application_shuffle import shuffle_service
-from polling import until
 from spark_programs import MARGIN_S, home_of
+from support.daemons import fake_launcher
+from support.deployed_worker import scratch_dir
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import shuffle_service_properties
 from sparkd.config.users import format_user_line

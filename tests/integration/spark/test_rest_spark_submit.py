@@ -15,8 +15,8 @@ from pathlib import Path
 import jinja2
 import pyspark_apps
 import pytest
-from http_fakes import OTHER, WORKER, FakeMaster, master_settings, report
 from pyspark_apps import environment
+from support.daemons.http_fakes import OTHER, WORKER, FakeMaster, master_settings, report
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.spark_config import APPLICATION_LOGGERS
 from sparkd.core.events import WorkerRegistered

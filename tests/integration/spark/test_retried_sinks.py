@@ -5,10 +5,10 @@ import secrets
 import subprocess
 
 import pytest
-from data_servers import NO_METADATA, postgresql, recipes, relay, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import submit
 from s3_jobs import client_environment, install, local_submit
+from support.data_servers import NO_METADATA, postgresql, recipes, relay, seaweedfs
 from unshared_cluster import UnsharedCluster
 
 from sparkd.config import files

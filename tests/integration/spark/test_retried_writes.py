@@ -4,10 +4,10 @@ import json
 import os
 
 import pytest
-from data_servers import block
 from helper_files import HELPERS
 from local_path_jobs import submit
 from spark_programs import home_of
+from support.data_servers import block
 from unshared_cluster import UnsharedCluster
 
 #: The tasks mostly sleep, so a worker can offer more cores than the machine has.

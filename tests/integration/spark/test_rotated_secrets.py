@@ -6,9 +6,9 @@ import subprocess
 import sys
 
 import pytest
-from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
+from support.polling import until
 
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.up import LocalCluster

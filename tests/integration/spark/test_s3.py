@@ -6,11 +6,11 @@ import subprocess
 import sys
 
 import pytest
-from data_servers import NO_METADATA, Response, block, recipes, relay, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS
 from s3_jobs import APPENDED, append_twice, client_environment, install, local_submit
 from spark_runtimes import spark_environ
+from support.data_servers import NO_METADATA, Response, block, recipes, relay, seaweedfs
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification

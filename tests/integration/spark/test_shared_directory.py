@@ -11,14 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from data_servers import CACHE
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS, submit
-from project import ROOT
 from pyspark_apps import environment
 from s3_jobs import APPENDED
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import runtime_variables
+from support.data_servers import CACHE
+from support.project import ROOT
 from unshared_cluster import UnsharedCluster
 
 from sparkd.shared import writes_jar

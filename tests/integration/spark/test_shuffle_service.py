@@ -6,11 +6,11 @@ import os
 from pathlib import Path
 
 import pytest
-from deployed_worker import scratch_dir
 from interop_auth import LocalCluster
-from polling import until
 from pyspark_apps import Application, spark_home
 from spark_programs import MARGIN_S
+from support.deployed_worker import scratch_dir
+from support.polling import until
 
 from sparkd.localcluster.spec import free_ports
 

@@ -13,10 +13,10 @@ from typing import Any
 import pytest
 from cluster_helpers import leading, standing_by
 from interop_auth import LocalCluster
-from polling import DEADLINE_S, until
 from pyspark_apps import PROGRAM, Application, environment
 from spark_programs import LINES, MARGIN_S, python_home
 from spark_runtimes import spark_environ
+from support.polling import DEADLINE_S, until
 
 
 @pytest.fixture(scope="module", params=LINES)

@@ -9,11 +9,11 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-import live_files
 import pytest
-from polling import until
 from pyspark_apps import PROGRAM, Application, environment, spark_home
 from spark_programs import MARGIN_S
+from support import live_files
+from support.polling import until
 
 from sparkd.localcluster.spec import free_ports
 from sparkd.rpc.spark.auth_settings import CIPHERS, SECRET_KEY, auth_properties

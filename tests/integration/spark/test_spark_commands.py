@@ -5,11 +5,11 @@ import shlex
 import subprocess
 import sys
 
-import live_files
 import pytest
-from project import ROOT
 from spark_programs import MARGIN_S, home_of
 from spark_runtimes import spark_environ
+from support import live_files
+from support.project import ROOT
 
 from sparkd.up import LocalCluster
 

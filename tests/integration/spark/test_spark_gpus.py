@@ -10,10 +10,10 @@ from typing import Any
 import pyspark_apps
 import pytest
 from interop_auth import LocalCluster
-from polling import until
 from pyspark_apps import Application
 from spark_programs import LINES, kill_leader, page, python_home
 from spark_runtimes import spark_environ
+from support.polling import until
 
 from sparkd.up import Shape
 

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 from java_programs import HERE, java
-from spark_messages import ALL, APPLICATION, MASTER, NEW, RESOURCES
 from spark_programs import home_of
+from support.daemons.spark_messages import ALL, APPLICATION, MASTER, NEW, RESOURCES
 
 from sparkd.rpc.java import reader
 from sparkd.rpc.spark import codec, messages, scala

@@ -10,11 +10,11 @@ import sys
 import urllib.request
 from pathlib import Path
 
-import live_files
 import pytest
-from polling import until
 from pyspark_apps import environment, spark_home
 from spark_programs import MARGIN_S
+from support import live_files
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret

@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-import fake_launcher
-from polling import until
 from pyspark_apps import Application, spark_home
 from spark_programs import MARGIN_S
+from support.daemons import fake_launcher
+from support.polling import until
 
 from sparkd.config.users import format_user_line
 from sparkd.core.ownership import Role, User

@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pyspark_apps
 import pytest
-from deployed_worker import scratch_dir
 from interop_auth import LocalCluster
-from polling import is_running, until
 from pyspark_apps import Application
 from spark_programs import LINES, page, python_home
 from spark_runtimes import jdk_program, runtime_variables, spark_environ
+from support.deployed_worker import scratch_dir
+from support.polling import is_running, until
 
 from sparkd.config.files import split_argument_file
 from sparkd.processes.control_dir import find_worker_directories

@@ -4,9 +4,9 @@ import subprocess
 import zipfile
 
 import pytest
-from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of, two_line_cluster
+from support.polling import until
 
 pytestmark = pytest.mark.gate
 

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import leading
-from polling import is_running, until
 from pyspark_apps import Application, spark_home
+from support.polling import is_running, until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import find_processes_using_versions
 from sparkd.up import LocalCluster

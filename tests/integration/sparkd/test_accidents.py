@@ -12,10 +12,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-import live_files
 import pytest
 from connect_servers import client_python
 from spark_programs import MARGIN_S, home_of
+from support import live_files
 
 from sparkd import cli
 from sparkd.client.rest import wait_until_ended

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from polling import until
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

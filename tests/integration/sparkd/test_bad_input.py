@@ -28,8 +28,8 @@ from cluster_helpers import leading
 from ensemble import Ensemble
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
-from polling import until
 from shifted_clock import shifted_clock
+from support.polling import until
 
 from sparkd.client.rest import Client, Refused
 from sparkd.coordination import records

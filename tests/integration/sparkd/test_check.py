@@ -10,10 +10,10 @@ import re
 import time
 from pathlib import Path
 
-import fake_launcher
 import pytest
-from certificates import Authority
 from spark_programs import MARGIN_S
+from support.certificates import Authority
+from support.daemons import fake_launcher
 
 from sparkd import cli
 from sparkd.config.users import format_user_line

@@ -12,8 +12,8 @@ import time
 
 import pytest
 from cluster_helpers import leading, standing_by
-from polling import until
-from secure_web import SecureWeb
+from support.daemons.secure_web import SecureWeb
+from support.polling import until
 
 from sparkd import cli
 from sparkd.client import fetching, request

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import standing_by
-from polling import until
+from support.polling import until
 
 from sparkd.up import LocalCluster
 

@@ -3,9 +3,9 @@
 import re
 from urllib.request import urlopen
 
-import live_files
 import pytest
-from polling import is_running, until
+from support import live_files
+from support.polling import is_running, until
 
 from sparkd import cli
 from sparkd.processes.disk import retention, staged_files_sweep, working_files

@@ -9,16 +9,16 @@ import subprocess
 import sys
 import zipfile
 
-import live_files
 import pytest
-from deployed_worker import scratch_dir
 from helper_files import HELPERS
-from polling import is_running, until
-from project_jobs import run, tree
 from pyspark_apps import spark_home
 from spark_programs import MARGIN_S
+from support import live_files
+from support.daemons.project_jobs import run, tree
+from support.daemons.wheels import wheel
+from support.deployed_worker import scratch_dir
+from support.polling import is_running, until
 from unshared_cluster import UNSHARE
-from wheels import wheel
 
 from sparkd.processes.disk import staged_files, staged_files_sweep, trees
 from sparkd.processes.files import read_json

@@ -7,7 +7,7 @@ import sys
 import time
 
 import pytest
-from polling import until
+from support.polling import until
 
 from sparkd.client.rest import PATIENCE_S
 from sparkd.up import LocalCluster

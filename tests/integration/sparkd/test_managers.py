@@ -9,9 +9,9 @@ import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import fake_launcher
-from certificates import Authority
 from spark_programs import MARGIN_S
+from support.certificates import Authority
+from support.daemons import fake_launcher
 
 from sparkd.config.users import format_user_line
 from sparkd.config.values import parse_token_key

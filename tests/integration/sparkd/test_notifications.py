@@ -8,9 +8,9 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from polling import until
 from spark_programs import MARGIN_S
-from webhooks import SECRET, Webhook, write_urls
+from support.polling import until
+from support.webhooks import SECRET, Webhook, write_urls
 
 from sparkd.up import LocalCluster
 

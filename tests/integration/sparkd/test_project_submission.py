@@ -3,10 +3,10 @@
 import os
 import sys
 
-import live_files
-from project_jobs import run, tree
 from pyspark_apps import spark_home
-from wheels import wheel
+from support import live_files
+from support.daemons.project_jobs import run, tree
+from support.daemons.wheels import wheel
 
 from sparkd.up import LocalCluster, Shape
 

@@ -9,10 +9,10 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import live_files
 import pytest
 from cluster_helpers import at_rest
-from polling import is_running, until
+from support import live_files
+from support.polling import is_running, until
 
 from sparkd.up import LocalCluster
 

@@ -11,11 +11,11 @@ import sys
 from pathlib import Path
 
 import pytest
-import readme
 from cluster_helpers import leading
-from polling import until
 from pyspark_apps import JAVA
 from spark_programs import MARGIN_S, home_of
+from support import readme
+from support.polling import until
 
 from sparkd.client import rest
 from sparkd.up import LocalCluster, Shape

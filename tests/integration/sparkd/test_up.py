@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import LeaderMonitor, Traces, at_rest, leading, pids, rest, standing_by
-from polling import DEADLINE_S, is_running, until
 from spark_programs import MARGIN_S
+from support.polling import DEADLINE_S, is_running, until
 
 from sparkd.up import LocalCluster
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import LeaderMonitor, StatusSample, Traces, leading, refuses
-from polling import is_running, until
+from support.polling import is_running, until
 
 from sparkd.client.rest import Client, ClientError, Refused, Token, request
 from sparkd.localcluster import process as up_child

@@ -8,9 +8,9 @@ import tarfile
 
 from cluster_helpers import leading
 from pyspark_apps import spark_home
-from secure_web import SecureWeb
 from spark_programs import MARGIN_S
-from wheels import wheel
+from support.daemons.secure_web import SecureWeb
+from support.daemons.wheels import wheel
 
 from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 if TYPE_CHECKING:
     from playwright.sync_api import BrowserContext, Page

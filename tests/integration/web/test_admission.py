@@ -13,8 +13,8 @@ from pathlib import Path
 
 import bcrypt
 import pytest
-from certificates import Authority
 from interop_auth import SECRET
+from support.certificates import Authority
 
 from sparkd.client import request
 from sparkd.client.connections import TlsConnections

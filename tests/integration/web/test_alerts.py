@@ -21,10 +21,10 @@ from typing import Any
 
 import pytest
 import yaml
-from certificates import Authority
 from http_receiver import receiving
-from polling import until
-from tls_servers import write_access
+from support.certificates import Authority
+from support.polling import until
+from support.tls_servers import write_access
 
 from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape, free_ports

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 from interop_auth import LocalCluster
-from polling import until
 from pyspark_apps import JAVA, environment, spark_home
+from support.polling import until
 
 from sparkd.localcluster.spec import free_ports
 from sparkd.up import Shape

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import jinja2
 import yaml
-from certificates import Authority
-from polling import until
 from pyspark_apps import JAVA, environment, spark_home
+from support.certificates import Authority
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import pem

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from cluster_helpers import leading
 from playwright.sync_api import Page, expect
-from polling import until
+from support.polling import until
 
 from sparkd.up import LocalCluster, Shape
 

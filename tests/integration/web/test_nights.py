@@ -10,13 +10,13 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import bcrypt
-import fake_launcher
 import pytest
-from certificates import Authority
 from playwright.sync_api import BrowserContext, Locator, Page, expect
-from polling import DEADLINE_S, until
 from shifted_clock import shifted_clock
-from webhooks import Webhook, write_urls
+from support.certificates import Authority
+from support.daemons import fake_launcher
+from support.polling import DEADLINE_S, until
+from support.webhooks import Webhook, write_urls
 
 from sparkd.client import Client, Token, addresses
 from sparkd.config.users import format_user_line

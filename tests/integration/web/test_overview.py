@@ -10,12 +10,12 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import bcrypt
-import fake_launcher
 import pytest
-from certificates import Authority
 from contrast import low_contrast_text
 from playwright.sync_api import BrowserContext, Locator, Page, expect
-from schedule_world import World, time_of
+from support.certificates import Authority
+from support.daemons import fake_launcher
+from support.daemons.schedule_world import World, time_of
 
 from sparkd import cli
 from sparkd.config.users import format_user_line

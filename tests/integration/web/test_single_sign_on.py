@@ -16,8 +16,8 @@ from pathlib import Path
 import pytest
 from cluster_helpers import leading
 from playwright.sync_api import Browser, Page, expect, sync_playwright
-from polling import until
-from secure_web import SecureWeb, basic
+from support.daemons.secure_web import SecureWeb, basic
+from support.polling import until
 
 from sparkd import cli
 from sparkd.settings import TlsFiles

@@ -12,15 +12,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeVar
 
-import http_fakes
 import pytest
 from aiohttp import web
 from cluster_helpers import leading
 from contrast import low_contrast_text
 from playwright.sync_api import BrowserContext, Page, expect
-from schedule_world import World
-from secure_web import PASSWORDS, SecureWeb
-from ui_harness import (
+from support.daemons import http_fakes
+from support.daemons.schedule_world import World
+from support.daemons.secure_web import PASSWORDS, SecureWeb
+from support.daemons.ui_harness import (
     STAGE,
     FakeMaster,
     FakeStatusApi,

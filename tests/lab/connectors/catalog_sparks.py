@@ -9,9 +9,9 @@ import subprocess
 
 import pytest
 from connect_servers import CLIENT, Client
-from data_servers import postgresql
 from s3_jobs import client_environment, install, local_submit
 from spark_runtimes import jdk_program
+from support.data_servers import postgresql
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import steps
 

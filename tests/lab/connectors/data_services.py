@@ -6,11 +6,11 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-import data_servers
 import pyarrow
 from client_runtimes import client_environ
-from data_servers import NO_METADATA
 from labs import GATEWAY, Lab, run, until
+from support import data_servers
+from support.data_servers import NO_METADATA
 
 HERE = Path(__file__).parent
 QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"

@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from connect_servers import Processes, host_variables, render
-from polling import until
 from s3_jobs import install
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings, steps

@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 import pytest
-from certificates import Authority
+from support.certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings, steps
 

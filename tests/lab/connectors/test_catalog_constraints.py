@@ -10,9 +10,9 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from data_servers import ROOT
-from polling import until
 from release_checkouts import RELEASE_0_7_COMMIT
+from support.data_servers import ROOT
+from support.polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings, steps
 

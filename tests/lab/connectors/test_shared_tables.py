@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 import yaml
 from connect_servers import Processes, render
-from data_servers import block
 from local_path_jobs import submit
-from polling import until
 from s3_jobs import client_environment
 from spark_runtimes import runtime_variables
+from support.data_servers import block
+from support.polling import until
 from unshared_cluster import UnsharedCluster
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe

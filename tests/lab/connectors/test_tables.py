@@ -14,11 +14,11 @@ from pathlib import Path
 
 import file_server
 import pytest
-from data_servers import NO_METADATA, S3, Response, block, postgresql, recipes, relay, seaweedfs
 from local_path_jobs import OPTIONS, submit
-from polling import until
 from pyarrow.dataset import dataset
 from s3_jobs import APPENDED, append_twice, client_environment, install, kill_and_repeat_append, local_submit
+from support.data_servers import NO_METADATA, S3, Response, block, postgresql, recipes, relay, seaweedfs
+from support.polling import until
 from unshared_cluster import UnsharedCluster
 from write_commands import find_wrong_cases
 

@@ -8,8 +8,8 @@ import urllib.parse
 import urllib.request
 from typing import NamedTuple
 
-from data_servers import CACHE
 from labs import NETWORK, run, until
+from support.data_servers import CACHE
 
 VERSION = "26.7.3"
 SHA256 = "77657f30b7e90d70f727712ce1c967f430fd6a5e9f458d32d8c6df0635345f47"

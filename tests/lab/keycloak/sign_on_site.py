@@ -6,9 +6,9 @@ import secrets
 import subprocess
 import sys
 
-from data_servers import ROOT, running
-from polling import until
-from secure_web import SecureWeb
+from support.daemons.secure_web import SecureWeb
+from support.data_servers import ROOT, running
+from support.polling import until
 
 from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape, free_ports

@@ -4,7 +4,7 @@ import re
 import time
 
 import pytest
-from polling import until
+from support.polling import until
 
 from .sign_on_site import REFRESH_S, TIMEOUT_S
 

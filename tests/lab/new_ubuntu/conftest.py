@@ -4,8 +4,8 @@ import secrets
 from pathlib import Path
 
 import pytest
-import readme
 from labs import NETWORK, Scenario, run
+from support import readme
 
 FIREWALLS = {"spark-a": "ufw", "spark-b": "firewalld", "spark-c": "firewalld"}
 

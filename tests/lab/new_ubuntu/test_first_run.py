@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 
 import pytest
-import readme
 from labs import GATEWAY, ROOT
+from support import readme
 from versions.pythons import inventory_entry
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds

@@ -5,8 +5,8 @@ import os
 import shutil
 from pathlib import Path
 
-from data_servers import CACHE
 from labs import ROOT, run
+from support.data_servers import CACHE
 
 PROGRAMS = Path(__file__).parent / "programs"
 DIRECTORY = CACHE / "conda-pythons"

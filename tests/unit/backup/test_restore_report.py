@@ -6,7 +6,7 @@ import jinja2
 import pytest
 import yaml
 from jinja2.nativetypes import NativeEnvironment
-from project import ROOT
+from support.project import ROOT
 
 VARIABLES = ROOT / "roles/restore/vars/main.yml"
 

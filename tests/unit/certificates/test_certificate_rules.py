@@ -18,8 +18,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
-from inventories import SPECS
-from project import ROOT
+from support.inventories import SPECS
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.certificates import (
     authority,

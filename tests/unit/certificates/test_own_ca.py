@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from certificates import Authority
-from project import ROOT
-from tls_servers import mutual_context, serve, write_access
+from support.certificates import Authority
+from support.project import ROOT
+from support.tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from probes import fourletter

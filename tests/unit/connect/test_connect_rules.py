@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from inventories import LAB, PLAIN, inventory, one
-from preflight_samples import sample_facts
-from project import ROOT
-from status_samples import APP, GROUPS, SHARED, codes, probes
+from support.inventories import LAB, PLAIN, inventory, one
+from support.preflight_samples import sample_facts
+from support.project import ROOT
+from support.status_samples import APP, GROUPS, SHARED, codes, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings

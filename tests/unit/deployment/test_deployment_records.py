@@ -5,8 +5,8 @@ import stat
 from fnmatch import fnmatchcase
 
 import pytest
-from inventories import SPECS, inventory, one
-from project import ROOT
+from support.inventories import SPECS, inventory, one
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup.file import VARIABLES as BACKUP_VARIABLES

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible.errors import AnsibleActionFail
-from drill_observations import acted
+from support.drills.drill_observations import acted
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_collect as action
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import transfer

@@ -12,11 +12,10 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+import drill_drivers
 import pytest
-from drill_servers import FILES, Clock, Cluster, http, spark_home, sparkd_leader
-
-import drill_drivers  # isort: skip - drill_servers sets sys.path.
-from drill_drivers import DriverRequest, Rest, Rpc, Sparkd  # isort: skip
+from drill_drivers import DriverRequest, Rest, Rpc, Sparkd
+from support.drills.drill_servers import FILES, Clock, Cluster, http, spark_home, sparkd_leader
 
 ORDER = DriverRequest("k-1", 1.5)
 

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from drill_scenes import scene
+from support.drills.drill_scenes import scene
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.rollback_files import Store

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 
 import pytest
-from drill_recordings import observed, ran
 from hypothesis import given
 from hypothesis import strategies as st
+from support.drills.drill_recordings import observed, ran
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import (
     History,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from drill_recordings import KILL, LEADS, Drill, ran
-from drill_scenes import ADDRESSES, SETTINGS, host, report, scene, single
+from support.drills.drill_recordings import KILL, LEADS, Drill, ran
+from support.drills.drill_scenes import ADDRESSES, SETTINGS, host, report, scene, single
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import measured_threshold_inputs

@@ -10,13 +10,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import observer
 import pytest
-from drill_servers import http, lines, tcp
+from drill_pages import Log, Pages, Watch, read_json_lines
+from support.drills.drill_servers import http, lines, tcp
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import parse_poll_history
-
-import observer  # isort: skip - drill_servers sets sys.path.
-from drill_pages import Log, Pages, Watch, read_json_lines  # isort: skip
 
 PAGE = {
     "status": "ALIVE",

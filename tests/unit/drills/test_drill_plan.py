@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 import pytest
-from drill_scenes import ADDRESSES, SETTINGS, host, report, single
+from support.drills.drill_scenes import ADDRESSES, SETTINGS, host, report, single
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS

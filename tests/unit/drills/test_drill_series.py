@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from drill_observations import acted
-from made_report import check, made
+from support.drills.drill_observations import acted
+from support.drills.made_report import check, made
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_summary
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import controller

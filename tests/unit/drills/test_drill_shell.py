@@ -13,9 +13,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_servers import FILES, lines
-
-import shell  # isort: skip - drill_servers sets sys.path.
+import shell
+from support.drills.drill_servers import FILES, lines
 
 # Import by path, because other modules have the same name.
 spec = importlib.util.spec_from_file_location("drill_load", FILES / "load.py")

@@ -8,10 +8,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
+import drill_states
 import pytest
-from drill_servers import sparkd_leader
-
-import drill_states  # isort: skip - drill_servers sets sys.path.
+from support.drills.drill_servers import sparkd_leader
 
 
 def row(number: int, state: str, worker: object = "worker-1") -> dict[str, Any]:

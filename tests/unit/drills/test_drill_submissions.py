@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from drill_recordings import (
+from support.drills.drill_recordings import (
     KEY,
     KILL,
     STANDBY,

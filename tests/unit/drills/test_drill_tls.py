@@ -12,16 +12,15 @@ import threading
 from contextlib import ExitStack, closing
 from pathlib import Path
 
+import drill_drivers
+import observer
 import pytest
-from certificates import Authority
-from drill_servers import FILES, http, lines, tcp
-from tls_servers import TOKEN, mutual_context, serve, write_access
+from drill_pages import Credentials, tls_context
+from support.certificates import Authority
+from support.drills.drill_servers import FILES, http, lines, tcp
+from support.tls_servers import TOKEN, mutual_context, serve, write_access
 
 from sparkd.util.tls import server_context
-
-import drill_drivers  # isort: skip - drill_servers sets sys.path.
-import observer  # isort: skip
-from drill_pages import Credentials, tls_context  # isort: skip
 
 COUNTS = dict.fromkeys(("aliveworkers", "cores", "coresused", "memoryused"), 0)
 LISTS: dict[str, list[str]] = {name: [] for name in ("workers", "activeapps", "activedrivers", "completeddrivers")}

@@ -9,7 +9,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from preflight_samples import complete
+from support.preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.software import runtimes, survey
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import system

@@ -11,7 +11,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import jinja2
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 
 class Client:

@@ -12,7 +12,7 @@ from typing import Any
 import jinja2
 import pytest
 from ansible.plugins.filter.urlsplit import split_url
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import pythons
 

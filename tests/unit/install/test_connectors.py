@@ -2,9 +2,9 @@
 
 import pytest
 import yaml
-from data_servers import block
-from inventories import LINES, inventory, one
-from project import ROOT
+from support.data_servers import block
+from support.inventories import LINES, inventory, one
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings

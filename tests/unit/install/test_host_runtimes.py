@@ -11,7 +11,6 @@ from typing import Any
 
 import pytest
 from ansible.utils.display import Display
-from preflight_samples import complete
 from runtime_hosts import (
     DEBIAN_21,
     DEBIAN_25,
@@ -27,6 +26,7 @@ from runtime_hosts import (
     shell,
     wanted,
 )
+from support.preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from computed_defaults import host_variables, portable_defaults
+from support.computed_defaults import host_variables, portable_defaults
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults

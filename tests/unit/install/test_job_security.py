@@ -3,9 +3,9 @@
 from collections import defaultdict
 
 import pytest
-import spark_homes
-from gateway_harness import submission
-from secure_inventories import PORTS
+from support.daemons import spark_homes
+from support.daemons.gateway_harness import submission
+from support.secure_inventories import PORTS
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import settings
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config

@@ -3,7 +3,7 @@
 from typing import Any
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import user_changes

@@ -1,7 +1,7 @@
 """The connector comet stays off Spark's class path, and preflight rejects the hosts that cannot run it."""
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.downloads import maven

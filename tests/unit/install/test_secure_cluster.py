@@ -7,7 +7,7 @@ from typing import Any
 
 import bcrypt
 import pytest
-from secure_inventories import HASH, PORTS
+from support.secure_inventories import HASH, PORTS
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.access import secure_accounts, web_logins

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import sparkd_tree
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (

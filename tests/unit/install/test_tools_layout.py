@@ -10,7 +10,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack_archive
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import list_service_paths, unit_sandbox_settings
 

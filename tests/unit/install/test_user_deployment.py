@@ -12,8 +12,8 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from inventories import inventory, one
-from preflight_samples import sample_facts
+from support.inventories import inventory, one
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set

@@ -9,10 +9,10 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import missing_pidfd
 import pytest
-from fake_time import FakeTime
-from polling import DEADLINE_S
+from support import missing_pidfd
+from support.fake_time import FakeTime
+from support.polling import DEADLINE_S
 
 from latchkeeper import record, rules, stop, zk
 from latchkeeper.config import Config

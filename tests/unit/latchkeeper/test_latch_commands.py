@@ -16,8 +16,8 @@ from typing import Any
 
 import pytest
 from latch_records import remember, start_of
-from polling import DEADLINE_S
-from project import ROOT
+from support.polling import DEADLINE_S
+from support.project import ROOT
 
 from latchkeeper import record
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from memory_zookeeper import MemoryZooKeeper
+from support.memory_zookeeper import MemoryZooKeeper
 
 from latchkeeper import zk
 

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 from latch_records import remember, start_of
-from polling import DEADLINE_S, until
+from support.polling import DEADLINE_S, until
 
 from latchkeeper import fence, stop, zk
 from latchkeeper.config import Config

@@ -6,7 +6,7 @@ import pytest
 import yaml
 from ansible.errors import AnsibleLookupError
 from packaging.specifiers import SpecifierSet
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.lookup.required_hosts import LookupModule
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import ansible_version

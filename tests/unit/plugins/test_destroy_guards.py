@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from other_users import NOBODY
+from support.other_users import NOBODY
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import system_directories
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 PLUGINS = ROOT / "plugins"
 MODULES = sorted((PLUGINS / "modules").glob("*.py"))

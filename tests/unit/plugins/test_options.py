@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import project
 import pytest
 from ansible.errors import AnsibleFilterError
+from support import project
 
 from ansible_collections.spark_ha.standalone.plugins.filter import options as options_filter
 

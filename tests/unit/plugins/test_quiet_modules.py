@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 # Ansible logs to systemd's journal, or to syslog if there is no journal, so the test intercepts both.
 MODULE = f"""

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT, as_ansible
+from support.project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import NAMES, render_rest_keys_file, select_or_generate_secrets
 

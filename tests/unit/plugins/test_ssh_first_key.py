@@ -91,7 +91,7 @@ class Server:
             link.add_server_key(key)
         try:
             link.start_server(server=Door(self))
-        except (paramiko.SSHException, EOFError, OSError):
+        except paramiko.SSHException, EOFError, OSError:
             return  # The client disconnected, or requested a key type that the server lacks.
 
     def close(self) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from project import ROOT, as_ansible
+from support.project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import master_state, quoting

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.modules import users_switch
 

@@ -5,7 +5,7 @@ from collections import Counter
 
 from hypothesis import example, given
 from hypothesis import strategies as st
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.wordcount import (
     count_lines,

@@ -9,7 +9,7 @@ import ssl
 from pathlib import Path
 
 import pytest
-from certificates import Authority
+from support.certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.modules import zookeeper_set_aside, zookeeper_state
 

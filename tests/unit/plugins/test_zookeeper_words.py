@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from certificates import Authority
+from support.certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.modules.zookeeper_words import (
     ensemble_access_problem,

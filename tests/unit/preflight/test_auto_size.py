@@ -4,9 +4,9 @@ import dataclasses
 import itertools
 
 import pytest
-from core_harness import CoreHarness
-from gateway_harness import described
-from inventories import PLAIN, inventory
+from support.daemons.core_harness import CoreHarness
+from support.daemons.gateway_harness import described
+from support.inventories import PLAIN, inventory
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings

@@ -3,7 +3,7 @@
 import ast
 import re
 
-from project import ROOT
+from support.project import ROOT
 
 
 def unused_checks(path, plugin_code):

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from inventories import DEFAULT_FEATURES, inventory, one
-from preflight_samples import sample_facts
+from support.inventories import DEFAULT_FEATURES, inventory, one
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS

@@ -1,7 +1,7 @@
 """Preflight's rules for the timeouts that detect a lost host."""
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
 

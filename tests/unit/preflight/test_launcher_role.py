@@ -6,7 +6,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from inventories import inventory
+from support.inventories import inventory
 
 from ansible_collections.spark_ha.standalone.plugins.action import job_launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import launcher_probe

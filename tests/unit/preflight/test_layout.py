@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from preflight_samples import sample_facts
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_topology
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import sort_in_deployed_order

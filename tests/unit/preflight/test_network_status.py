@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from inventories import PLAIN
+from support.inventories import PLAIN
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import ZOOKEEPER_BLOCKED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Findings

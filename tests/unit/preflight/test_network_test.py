@@ -12,9 +12,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from inventories import inventory
-from polling import until
-from preflight_samples import complete
+from support.inventories import inventory
+from support.polling import until
+from support.preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.action import network_test
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import network_probe

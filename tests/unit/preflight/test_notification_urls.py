@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import host_settings, notifications, rules
 

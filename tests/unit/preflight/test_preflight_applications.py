@@ -7,9 +7,9 @@ from typing import Any
 import jinja2
 import pytest
 import yaml
-from preflight_samples import sample_facts, sample_need
-from project import ROOT
-from status_samples import APP
+from support.preflight_samples import sample_facts, sample_need
+from support.project import ROOT
+from support.status_samples import APP
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.applications import (
     check_version_change_impact,

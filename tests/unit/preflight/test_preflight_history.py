@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from inventories import LAB, inventory, one
+from support.inventories import LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import history
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules as preflight_rules

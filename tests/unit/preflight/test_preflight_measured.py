@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from preflight_samples import sample_facts, sample_need
+from support.preflight_samples import sample_facts, sample_need
 
 from ansible_collections.spark_ha.standalone.plugins.modules import preflight_host
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import measured as preflight_measured

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import paths as preflight_paths

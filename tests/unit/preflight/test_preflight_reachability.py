@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from preflight_samples import sample_facts, sample_need
+from support.preflight_samples import sample_facts, sample_need
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import measured as preflight_measured
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import reachability

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from inventories import LAB, PLAIN, SPECS, inventory, one
+from support.inventories import LAB, PLAIN, SPECS, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model

@@ -6,8 +6,8 @@ import secrets
 from typing import Any
 
 import pytest
-from inventories import LAB, inventory, one
-from secure_inventories import SECURE, problems
+from support.inventories import LAB, inventory, one
+from support.secure_inventories import SECURE, problems
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import port_ranges, rules, security

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model

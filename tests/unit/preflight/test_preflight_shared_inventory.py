@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 import pytest
-from inventories import LAB, inventory
+from support.inventories import LAB, inventory
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import requirements

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from inventories import LAB, inventory, one
+from support.inventories import LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_java_options
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.key_values import non_default_sparkd_options

@@ -12,9 +12,9 @@ from typing import Any, get_args, get_origin, get_type_hints, is_typeddict
 import pytest
 import yaml
 from ansible.errors import AnsibleActionFail
-from inventories import SPECS
-from preflight_samples import complete, sample_facts
-from project import ROOT
+from support.inventories import SPECS
+from support.preflight_samples import complete, sample_facts
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths, version_users

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from inventories import inventory, one
-from preflight_samples import complete, sample_facts
+from support.inventories import inventory, one
+from support.preflight_samples import complete, sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.certificates import select_certificate_authorities
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import format_spark_properties

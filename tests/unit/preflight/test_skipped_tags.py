@@ -1,7 +1,7 @@
 """The validation of --skip-tags."""
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.tags import ZOOKEEPER_TAGS, skipped_tag_problems
 

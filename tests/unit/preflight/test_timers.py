@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims

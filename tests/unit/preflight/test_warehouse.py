@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from inventories import LAB, inventory, one
+from support.inventories import LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings import spark_config

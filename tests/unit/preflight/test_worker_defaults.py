@@ -1,7 +1,7 @@
 """Preflight reports the portable defaults that workers have and masters lack."""
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import inheritance
 

@@ -1,7 +1,7 @@
 """Preflight warns about a vulnerable ZooKeeper without TLS, and about a checksum without its version."""
 
 import pytest
-from inventories import DEFAULTS, LAB, inventory, one
+from support.inventories import DEFAULTS, LAB, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import rules
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.zookeeper_release import (

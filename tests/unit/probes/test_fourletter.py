@@ -9,8 +9,8 @@ from contextlib import contextmanager
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from polling import DEADLINE_S
-from project import ROOT
+from support.polling import DEADLINE_S
+from support.project import ROOT
 
 from probes import fourletter
 from sparkd.localcluster.spec import free_ports

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from probes import pages
 

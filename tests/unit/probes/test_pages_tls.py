@@ -6,8 +6,8 @@ import socket
 from pathlib import Path
 
 import pytest
-from certificates import Authority
-from tls_servers import TOKEN, mutual_context, serve, write_access
+from support.certificates import Authority
+from support.tls_servers import TOKEN, mutual_context, serve, write_access
 
 from probes import pages
 from sparkd.util.tls import server_context

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 CONFIG = yaml.safe_load((ROOT / ".config/molecule/config.yml").read_text())
 KINDS = ("sparkd", "apache")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from sparkd.core.states import DriverState
 

@@ -1,7 +1,7 @@
 """Each committed jar contains the current files of its directory in jvm/. An integration test also compares the classes."""
 
 import pytest
-from project import ROOT, script
+from support.project import ROOT, script
 
 build = script("../jvm/build")
 

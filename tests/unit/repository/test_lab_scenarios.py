@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 SCENARIO = """
 import pytest
@@ -33,7 +33,8 @@ def test_hosts(lab):
 def checkout(tmp_path):
     """A checkout with the real fixture and the scenarios `one` and `two`, which print their events instead of creating hosts."""
     shutil.copytree(ROOT / "inventory/example", tmp_path / "inventory/example")
-    (tmp_path / "tests/lab").mkdir(parents=True)
+    shutil.copytree(ROOT / "tests/support", tmp_path / "tests/support")
+    (tmp_path / "tests/lab").mkdir()
     for path in (ROOT / "pyproject.toml", *ROOT.glob("tests/*.py"), *ROOT.glob("tests/lab/*.py")):
         shutil.copy(path, tmp_path / path.relative_to(ROOT))
     scenarios = {"one": {"a": "@pytest.mark.lab_last", "b": "", "c": "@pytest.mark.lab_first"}, "two": {"a": ""}}

@@ -1,4 +1,4 @@
-"""Run pytest with the plugin tests/leftovers.py."""
+"""Run pytest with the plugin tests/support/leftovers.py."""
 
 import os
 import re
@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from polling import is_running, until
-from project import ROOT
+from support.polling import is_running, until
+from support.project import ROOT
 
 pytestmark = pytest.mark.extra  # Each test starts pytest.
 
@@ -23,7 +23,7 @@ def test_command(tmp_path):
 def run(directory, command, workers):
     (directory / "test_inner.py").write_text(TEST.format(command=command))
     environ = os.environ | {"PYTHONPATH": str(ROOT / "tests"), "TMPDIR": str(directory), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    arguments = [sys.executable, "-m", "pytest", "-p", "leftovers", "-p", "xdist", "-n", workers]
+    arguments = [sys.executable, "-m", "pytest", "-p", "support.leftovers", "-p", "xdist", "-n", workers]
     return subprocess.run(arguments, cwd=directory, env=environ, capture_output=True, text=True)
 
 

@@ -8,11 +8,11 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import project
 import pytest
 import yaml
 from jinja2 import meta, nodes
-from project import ROOT
+from support import project
+from support.project import ROOT
 
 expressions = project.script("generate")
 

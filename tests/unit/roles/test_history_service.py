@@ -9,7 +9,7 @@ from typing import Any
 
 import jinja2
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.filter import java_options
 

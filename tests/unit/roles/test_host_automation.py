@@ -6,7 +6,7 @@ import re
 import subprocess
 
 import jinja2
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
 

@@ -2,7 +2,7 @@
 
 import re
 
-from project import ROOT
+from support.project import ROOT
 
 
 def test_no_element_is_taken_from_an_unordered_filter() -> None:

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.filter.scrape_targets import scrape_targets
 

@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 

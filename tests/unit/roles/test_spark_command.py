@@ -8,7 +8,7 @@ from pathlib import Path
 
 import jinja2
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 ECHO = '#!/bin/sh\necho "$(basename "$0") $*"\n'
 #: Like Spark's load-spark-env.sh, this stub reads an unset variable, so it fails under `set -u`. Only spark-daemon.sh may source it.

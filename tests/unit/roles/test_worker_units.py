@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-import project
 import pytest
+from support import project
 
 
 @pytest.mark.parametrize("daemons", ["sparkd", "apache"])

@@ -14,7 +14,7 @@ EVERY_PAGE = "every page"
 #: These expressions list or copy the whole checkout.
 WHOLE_CHECKOUT = re.compile(r"""ls-files.*\bROOT|(copytree|walk)\(ROOT[,)]|\bROOT\.(iterdir\(|walk\(|rglob\(|glob\(['"]\*)""")
 SCRIPT_NAME = re.compile(r"""(?:\bscript\(['"]|['"]scripts/)([\w-]+)['"]""")
-#: Most importers of tests/data_servers.py need only its servers, so its page counts only for the users of these functions.
+#: Most importers of tests/support/data_servers.py need only its servers, so its page counts only for the users of these functions.
 RECIPE_FUNCTIONS = {"block", "recipes"}
 
 

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 
-from project import ROOT
+from support.project import ROOT
 
 GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
 

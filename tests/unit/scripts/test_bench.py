@@ -5,12 +5,8 @@ import subprocess
 import sys
 from itertools import cycle
 
-import pytest
-from project import ROOT
-
-sys.path.append(str(ROOT / "tests" / "bench/failover"))
-
 import checkouts
+import pytest
 from comparison import compare, summary, text
 from table import Row
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
-import project
 import pytest
-from project import ROOT
+from support import project
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DEFAULTS, DRILLS
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import Drill, Needs

@@ -7,9 +7,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import project
 import pytest
-from project import ROOT
+from support import project
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import definitions
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.drill import Drill, Needs

@@ -12,7 +12,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from sparkd import cli
 from sparkd.commands.common import Failure

@@ -6,9 +6,9 @@ import contextlib
 import re
 from pathlib import Path
 
-import project
 import pytest
 import yaml
+from support import project
 
 from sparkd import cli
 

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 PASSWORD = r" a 'b' \n $c "
 SUDO = 'case $1 in -kn | -n | -nv) exit 1 ;; -S) IFS= read -r given; [ "$given" = "$(cat password)" ] ;; esac'

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 SCENARIOS = runpy.run_path(str(ROOT / "scripts/lib/lab_scenarios.py"))["SCENARIOS"]
 STAGE = """#!/bin/sh

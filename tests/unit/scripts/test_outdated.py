@@ -9,13 +9,10 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 import yaml
-from inventories import DEFAULTS
-from project import ROOT
-
-sys.path.insert(0, str(ROOT / "scripts"))
-
 from lib import pins, release_listings
 from lib.pin_status import Comparison, Hold, Listing, Pin, Project, Source, Status, compare_pin, format_report, select_exit_code
+from support.inventories import DEFAULTS
+from support.project import ROOT
 
 PROJECT = Project(Source.PYPI, "example")
 HOLD = Hold("==3.9.*", "3.10 is untested.")

@@ -7,10 +7,10 @@ import subprocess
 import tomllib
 from pathlib import Path
 
-import project
 import pytest
 import yaml
-from project import ROOT
+from support import project
+from support.project import ROOT
 
 from sparkd import cli
 

@@ -4,8 +4,8 @@ import json
 import re
 
 import pytest
-from project import ROOT
 from release_repository import commit, commit_change, create_repository, run_script
+from support.project import ROOT
 
 pytestmark = pytest.mark.extra  # These tests start git, make and the script several times each.
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 
 def run(*command: str, cwd: Path | None = None, env: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:

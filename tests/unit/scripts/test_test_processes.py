@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from project import ROOT, script
+from support.project import ROOT, script
 
 processes = script("test-processes")
 

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from page_readers import EVERY_PAGE, PageReaders, is_python_file
-from project import ROOT
+from support.project import ROOT
 
 USED_FILES = runpy.run_path(str(ROOT / "scripts/lib/used_files.py"))
 PAGES_BY_TARGET = USED_FILES["PAGES_BY_TARGET"]
@@ -104,7 +104,7 @@ def test_the_search_finds_the_pages_of_a_new_test(tmp_path, source, pages):
     files = {
         "scripts/tool": '#!/usr/bin/env python3\nPAGE = "docs/jobs.md"',
         "tests/conftest.py": 'PAGE = "CHANGELOG.md"',
-        "tests/data_servers.py": 'def block(page="data.md"): return ROOT / "docs" / page',
+        "tests/support/data_servers.py": 'def block(page="data.md"): return ROOT / "docs" / page',
         "tests/helpers/guide.py": "from sections import TEXT",
         "tests/helpers/sections.py": 'TEXT = read("docs/jobs.md")',
         "tests/lab/test_new.py": source,

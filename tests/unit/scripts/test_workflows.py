@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 
 def steps_of(workflow):

@@ -4,7 +4,7 @@ import json
 import os
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import settings
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.services.removed_masters import find_removed_masters

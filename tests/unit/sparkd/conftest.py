@@ -5,12 +5,12 @@ from contextlib import AsyncExitStack, asynccontextmanager
 
 import jinja2
 import pytest
-from fake_launcher import serving
-from gateway_harness import GatewayHarness
-from master_harness import ATTEMPT_S
-from peer_harness import peer_cluster
-from polling import NEVER_S
-from ui_harness import FakeStderr
+from support.daemons.fake_launcher import serving
+from support.daemons.gateway_harness import GatewayHarness
+from support.daemons.master_harness import ATTEMPT_S
+from support.daemons.peer_harness import peer_cluster
+from support.daemons.ui_harness import FakeStderr
+from support.polling import NEVER_S
 
 from sparkd import audit
 from sparkd.http.ui import rendering

@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-import worker_harness
-from async_polling import until
-from coordination_suite import Master
-from memory_zookeeper import MemoryZooKeeper
-from project import require_controller_python
+from support.daemons import worker_harness
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master
+from support.memory_zookeeper import MemoryZooKeeper
+from support.project import require_controller_python
 
 from sparkd.coordination import backup, backup_io
 from sparkd.coordination.filesystem.engine import FilesystemEngine

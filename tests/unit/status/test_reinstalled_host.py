@@ -1,7 +1,7 @@
 """The status of a host that was reinstalled."""
 
 import pytest
-from status_samples import GROUPS, SHARED, probes
+from support.status_samples import GROUPS, SHARED, probes
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.status.rules import Host, evaluate_health
 

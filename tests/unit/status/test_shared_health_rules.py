@@ -5,8 +5,8 @@ import random
 from dataclasses import dataclass, field, replace
 
 import pytest
-from inventories import PLAIN
-from status_samples import SHARED, master, own_worker, server
+from support.inventories import PLAIN
+from support.status_samples import SHARED, master, own_worker, server
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import network_rules as status_network_rules
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections

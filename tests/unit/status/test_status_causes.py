@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from status_samples import GROUPS, SHARED, codes, master, probes
+from support.status_samples import GROUPS, SHARED, codes, master, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import last_failure_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from status_samples import GROUPS, SHARED, probes
+from support.status_samples import GROUPS, SHARED, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES, VERSIONS_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe

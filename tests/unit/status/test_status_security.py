@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from certificates import Authority
-from tls_servers import mutual_context, serve, write_access
+from support.certificates import Authority
+from support.tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe

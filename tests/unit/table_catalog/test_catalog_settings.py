@@ -1,7 +1,7 @@
 """spark_catalog_url: its formats, its properties, its connector and its preflight rules."""
 
 import pytest
-from inventories import LAB, LINES, inventory, one
+from support.inventories import LAB, LINES, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings

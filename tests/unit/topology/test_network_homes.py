@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import ssh_files, user_files
 from ansible_collections.spark_ha.standalone.plugins.modules import ssh_user_key

@@ -8,7 +8,7 @@ import re
 import tempfile
 from pathlib import Path
 
-from data_servers import CACHE
+from support.data_servers import CACHE
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts

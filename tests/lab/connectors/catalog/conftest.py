@@ -4,8 +4,8 @@ import re
 
 import pytest
 from client_runtimes import create_virtualenv
-from data_servers import block, spark_home
 from labs import Scenario, run
+from support.data_servers import block, spark_home
 
 from ..data_services import GROUPS, VARIABLES, deploy_with_recipes
 

@@ -5,10 +5,10 @@ import os
 
 import pyarrow
 from client_runtimes import connect_virtualenv
-from data_servers import block
 from labs import GATEWAY, run
 from pyarrow.dataset import dataset
 from pyarrow.parquet import ParquetWriter
+from support.data_servers import block
 
 from ..data_services import read_event_log
 

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 from client_runtimes import client_environ, connect_virtualenv
-from data_servers import block
 from labs import GATEWAY, until
 from pyarrow.parquet import read_table
+from support.data_servers import block
 
 from sparkd.up import free_ports
 

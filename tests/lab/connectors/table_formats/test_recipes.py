@@ -6,11 +6,11 @@ import secrets
 import shutil
 import subprocess
 
-import data_servers
 import pytest
 from client_runtimes import HOSTS_JAVA
-from data_servers import block, spark_home
 from labs import GATEWAY, run, until
+from support import data_servers
+from support.data_servers import block, spark_home
 
 from ..data_services import HERE, WORKERS, read_event_log
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from drill_recordings import GONE, KEY, KILL, Drill, begin, healed, leads, line, listed, ok, step, submitted, value
+from support.drills.drill_recordings import GONE, KEY, KILL, Drill, begin, healed, leads, line, listed, ok, step, submitted, value
 
 
 @pytest.mark.parametrize("name", ["word_count", "directory_shown", "left_behind"])

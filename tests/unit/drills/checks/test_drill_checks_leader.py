@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from drill_recordings import (
+from support.drills.drill_recordings import (
     BACK,
     GONE,
     KILL,

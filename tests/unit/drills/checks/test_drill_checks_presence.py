@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from drill_recordings import GONE, KILL, SILENT, STANDBY, Drill, begin, healed, killed, leads, line, ok, step, value
+from support.drills.drill_recordings import GONE, KILL, SILENT, STANDBY, Drill, begin, healed, killed, leads, line, ok, step, value
 
 SERVES: dict[str, Any] = {"c": lambda _at: "leader"}
 

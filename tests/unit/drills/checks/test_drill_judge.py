@@ -7,7 +7,22 @@ from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from drill_recordings import BOUNDS, GONE, KILL, SILENT, STANDBY, Drill, all_noted, begin, healed, leads, next_one, noted, ran, step
+from support.drills.drill_recordings import (
+    BOUNDS,
+    GONE,
+    KILL,
+    SILENT,
+    STANDBY,
+    Drill,
+    all_noted,
+    begin,
+    healed,
+    leads,
+    next_one,
+    noted,
+    ran,
+    step,
+)
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evaluation import CHECKS, evaluate_drill, evaluate_medians
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.checks.evidence import Check

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 import pytest
-from drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
+from support.drills.drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Interruption,

@@ -3,8 +3,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from made_report import LATE, TWICE, check, made, series
-from pages import HOSTILE, Page
+from support.drills.made_report import LATE, TWICE, check, made, series
+from support.drills.pages import HOSTILE, Page
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.baseline import BASELINES
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS

@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from made_report import LATE, TWICE, check, made
+from support.drills.made_report import LATE, TWICE, check, made
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.junit import render_junit_xml
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from drill_recordings import Drill
-from pages import Page
+from support.drills.drill_recordings import Drill
+from support.drills.pages import Page
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS, drill_thresholds
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import document as report

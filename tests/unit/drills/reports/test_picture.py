@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 from hypothesis import given
 from hypothesis import strategies as st
-from made_report import made, series
+from support.drills.made_report import made, series
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import rendering as pages
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports import timeline as pictures

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from made_report import LATE, TWICE, check, made
+from support.drills.made_report import LATE, TWICE, check, made
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.baseline import BASELINES
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.definitions import DRILLS

@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from made_report import LATE, TWICE, check, made, series
-from pages import HOSTILE, Page
-from random_budget import scale_to_budget
+from support.drills.made_report import LATE, TWICE, check, made, series
+from support.drills.pages import HOSTILE, Page
+from support.random_budget import scale_to_budget
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.baseline import BASELINES
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.page import LIMIT_BYTES, render_report_page

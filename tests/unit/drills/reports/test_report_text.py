@@ -1,8 +1,8 @@
 from __future__ import annotations
 
-import made_report as samples
 import pytest
-from made_report import LATE, TWICE, check, made
+from support.drills import made_report as samples
+from support.drills.made_report import LATE, TWICE, check, made
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.reports.text import (
     format_drill_series_table,

@@ -6,10 +6,10 @@ import json
 from pathlib import Path
 from typing import Any
 
-import project
 import pytest
-from made_report import LATE, TWICE, check, made
-from project import ROOT
+from support import project
+from support.drills.made_report import LATE, TWICE, check, made
+from support.project import ROOT
 
 script = project.script("drill-results")
 

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_observations import WALL, acted, lines, noted, state
-from drill_scenes import ADDRESSES, SETTINGS
+from support.drills.drill_observations import WALL, acted, lines, noted, state
+from support.drills.drill_scenes import ADDRESSES, SETTINGS
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_judge, drill_soak
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import soak

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 import yaml
-from drill_scenes import scene
 from jinja2.nativetypes import NativeEnvironment
+from support.drills.drill_scenes import scene
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults as same_faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_scenes import scene
+from support.drills.drill_scenes import scene
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import (
     LAB,

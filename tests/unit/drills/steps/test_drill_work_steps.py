@@ -12,18 +12,17 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import drill_drivers
+import drill_pages
 import pytest
+import submitter
+import work
 import yaml
-from drill_servers import Clock, Cluster, http, lines, spark_home, sparkd_leader
+from drill_pages import Page, Pages, Watch
+from support.drills.drill_servers import Clock, Cluster, http, lines, spark_home, sparkd_leader
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.records.drivers import parse_work_script_output
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps import drivers as plan_work
-
-import drill_drivers  # isort: skip - drill_servers sets sys.path.
-import drill_pages  # isort: skip
-import submitter  # isort: skip
-import work  # isort: skip
-from drill_pages import Page, Pages, Watch  # isort: skip
 
 
 @pytest.fixture

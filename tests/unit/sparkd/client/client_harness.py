@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.client.proxy import Proxy, serve
 from sparkd.client.rest import (

@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 import pytest
-from cli_masters import Masters
+from support.daemons.cli_masters import Masters
 
 from sparkd import cli
 from sparkd.client import rest

@@ -6,9 +6,9 @@ import json
 import time
 
 import pytest
-from certificates import Authority
-from cli_masters import Masters
 from client_harness import KEY, create, proxy
+from support.certificates import Authority
+from support.daemons.cli_masters import Masters
 
 from sparkd import cli
 from sparkd.client import Client, Token, expiry

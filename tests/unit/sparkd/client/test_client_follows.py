@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from cli_masters import Masters
 from client_harness import ResponseDropper, closed_port
-from fake_time import FakeTime
-from http_fakes import WORKER, report
-from polling import DEADLINE_S
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import WORKER, report
+from support.fake_time import FakeTime
+from support.polling import DEADLINE_S
 
 from sparkd import cli
 from sparkd.client import rest as module

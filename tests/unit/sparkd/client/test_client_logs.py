@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.client import logs
 from sparkd.client.logs import Chunk, Process, Reader

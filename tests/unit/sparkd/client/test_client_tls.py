@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 from aiohttp import web
-from cli_masters import Masters
 from client_harness import create, proxy
-from polling import DEADLINE_S
-from secure_web import KEY, SecureWeb, basic
+from support.daemons.cli_masters import Masters
+from support.daemons.secure_web import KEY, SecureWeb, basic
+from support.polling import DEADLINE_S
 
 from sparkd import cli
 from sparkd.client import connections, logs

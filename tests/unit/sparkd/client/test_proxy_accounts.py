@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from cli_masters import Masters
 from client_harness import closed_port, create, proxy
-from polling import DEADLINE_S
+from support.daemons.cli_masters import Masters
+from support.polling import DEADLINE_S
 
 from sparkd import cli
 from sparkd.client import local_peers

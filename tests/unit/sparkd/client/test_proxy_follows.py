@@ -8,9 +8,9 @@ import threading
 from typing import Any
 
 import pytest
-from cli_masters import Masters
 from client_harness import CREATE, KEY, ResponseDropper, closed_port, create, proxy
-from polling import DEADLINE_S
+from support.daemons.cli_masters import Masters
+from support.polling import DEADLINE_S
 
 from sparkd import cli
 from sparkd.client.proxy import BODY_LIMIT, Proxy

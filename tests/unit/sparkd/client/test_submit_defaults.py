@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from cli_masters import Masters
+from support.daemons.cli_masters import Masters
 
 from sparkd import cli
 from sparkd.client import access as client_access

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
-from cli_masters import Masters
-from http_fakes import FakeWorker, report
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import FakeWorker, report
 
 from sparkd.core.events import SubmitDriver
 from sparkd.core.values import DriverDescription

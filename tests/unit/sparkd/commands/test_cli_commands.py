@@ -11,9 +11,9 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from cli_masters import Masters
-from fake_time import FakeTime
-from http_fakes import WORKER, report
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import WORKER, report
+from support.fake_time import FakeTime
 
 from sparkd import cli
 from sparkd.client import access as client_access

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from cli_masters import Masters
-from http_fakes import WORKER, report
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import WORKER, report
 
 from sparkd import cli
 from sparkd.commands import drain

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 from cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
-from cli_masters import Masters
-from full_disk import write_log_with_gap
-from http_fakes import WORKER, report
+from support.daemons.cli_masters import Masters
+from support.daemons.full_disk import write_log_with_gap
+from support.daemons.http_fakes import WORKER, report
 
 from sparkd import cli
 from sparkd.client.rest import connect

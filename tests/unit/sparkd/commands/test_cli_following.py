@@ -13,9 +13,9 @@ from types import SimpleNamespace
 
 import pytest
 from cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
-from cli_masters import Masters
-from http_fakes import WORKER, report
-from polling import DEADLINE_S, until
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import WORKER, report
+from support.polling import DEADLINE_S, until
 
 from sparkd import cli
 from sparkd.client import logs, rest

@@ -18,9 +18,9 @@ from pathlib import Path
 
 import pytest
 from cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
-from cli_masters import Masters
-from http_fakes import WORKER, FakeMaster, report, serving
-from secure_web import SecureWeb, basic, bearer
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import WORKER, FakeMaster, report, serving
+from support.daemons.secure_web import SecureWeb, basic, bearer
 
 from sparkd import cli
 from sparkd.client import rest

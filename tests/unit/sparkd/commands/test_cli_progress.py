@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import pytest
 from cli_jobs import Captured
-from terminals import Terminal, open_terminal
+from support.terminals import Terminal, open_terminal
 
 from sparkd.commands.logs import write_output
 from sparkd.commands.progress import split_long_message

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 import yaml
-from project_jobs import laptop as laptop
-from project_jobs import online as online
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
 
 from sparkd.shared.versions import scala_version_for_spark
 

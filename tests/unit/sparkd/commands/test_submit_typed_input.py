@@ -8,10 +8,10 @@ import sys
 import tracemalloc
 
 import pytest
-from cli_masters import Masters
-from project_jobs import PROJECT, tree
-from project_jobs import laptop as laptop
-from project_jobs import online as online
+from support.daemons.cli_masters import Masters
+from support.daemons.project_jobs import PROJECT, tree
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
 
 from sparkd import cli
 from sparkd.client import ClientError

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from project import require_controller_python
+from support.project import require_controller_python
 
 from sparkd.config import files
 

@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from certificates import Authority
 from config_inputs import LOCAL, URL, opts, problems
+from support.certificates import Authority
 
 from sparkd.config import security
 from sparkd.config.loader import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from worker_harness import SECRET, Master, command, working
+from support.daemons.worker_harness import SECRET, Master, command, working
 
 from sparkd.config.child_env import inheritable_variables
 from sparkd.config.loader import load_worker_settings

@@ -8,7 +8,7 @@ import struct
 import threading
 from collections.abc import Callable
 
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.coordination.zookeeper import minimal_client
 

@@ -6,8 +6,8 @@ import asyncio
 from pathlib import Path
 
 import pytest
-from coordination_suite import Master
-from memory_zookeeper import MemoryZooKeeper
+from support.daemons.coordination_suite import Master
+from support.memory_zookeeper import MemoryZooKeeper
 
 from sparkd.coordination import backup_io, inspect, records
 from sparkd.coordination.zookeeper import layout

@@ -5,10 +5,10 @@ import contextlib
 from dataclasses import replace
 
 import pytest
-from async_polling import until
-from coordination_suite import Master, contents
-from leading_engine import DRIVER, ZOOKEEPER, leading
-from memory_zookeeper import MemoryZooKeeper
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master, contents
+from support.daemons.leading_engine import DRIVER, ZOOKEEPER, leading
+from support.memory_zookeeper import MemoryZooKeeper
 
 from sparkd.commands import epoch as epoch_command
 from sparkd.commands.common import Failure

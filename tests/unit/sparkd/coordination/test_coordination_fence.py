@@ -13,11 +13,11 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from certificates import Authority
-from leading_engine import ZOOKEEPER, leading
-from memory_zookeeper import MemoryZooKeeper
-from polling import until
 from scripted_zookeeper import SESSION, Server, usual
+from support.certificates import Authority
+from support.daemons.leading_engine import ZOOKEEPER, leading
+from support.memory_zookeeper import MemoryZooKeeper
+from support.polling import until
 
 from sparkd import cli, fence
 from sparkd.coordination.api import MasterAddress

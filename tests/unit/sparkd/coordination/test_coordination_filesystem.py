@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import stored_records
-from async_polling import until
-from coordination_suite import Master, contents, refuses
+from support.daemons import stored_records
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master, contents, refuses
 
 from sparkd.coordination import files, inspect
 from sparkd.coordination.api import NotLeader, StoreUnavailable

@@ -15,7 +15,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 from kazoo.protocol.connection import ConnectionHandler
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.coordination.zookeeper import client as bridge
 from sparkd.coordination.zookeeper.kazoo_patches import FORGET_S, MIN_CONNECT_TIMEOUT_S, Client, MultiRead

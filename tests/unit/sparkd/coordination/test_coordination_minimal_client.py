@@ -10,9 +10,9 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from fake_time import FakeTime
-from polling import DEADLINE_S
 from scripted_zookeeper import SESSION, Server, answer, stat, usual
+from support.fake_time import FakeTime
+from support.polling import DEADLINE_S
 
 from sparkd import fence
 from sparkd.coordination.zookeeper import latch_record, minimal_client

@@ -10,7 +10,7 @@ import time
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.coordination import records
 from sparkd.coordination.zookeeper.kazoo_patches import _Handler

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from coordination_suite import *  # noqa: F403
-from coordination_suite import EngineHarness, Master
-from memory_engine import MemoryEngine, MemoryEnsemble
+from support.daemons.coordination_suite import *  # noqa: F403
+from support.daemons.coordination_suite import EngineHarness, Master
+from support.memory_engine import MemoryEngine, MemoryEnsemble
 
 from sparkd.coordination import records
 from sparkd.coordination.api import Engine

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from certificates import Authority
+from support.certificates import Authority
 
 from sparkd.coordination.api import Misconfigured
 from sparkd.coordination.zookeeper import latch_record

@@ -14,11 +14,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from async_polling import until
-from coordination_suite import Master, contents
 from kazoo import exceptions
-from leading_engine import DRIVER, ZOOKEEPER, leading
-from memory_zookeeper import MemoryZooKeeper
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master, contents
+from support.daemons.leading_engine import DRIVER, ZOOKEEPER, leading
+from support.memory_zookeeper import MemoryZooKeeper
 
 from sparkd.coordination.api import CoordinationError, Interrupted, NotLeader, StoreUnavailable
 from sparkd.coordination.counter import Counter

@@ -10,9 +10,9 @@ from itertools import count
 from pathlib import Path
 
 import pytest
-from async_polling import until
-from coordination_suite import Master
-from polling import DEADLINE_S
+from support.daemons.async_polling import until
+from support.daemons.coordination_suite import Master
+from support.polling import DEADLINE_S
 
 from sparkd.coordination.api import MasterAddress
 from sparkd.coordination.filesystem.engine import FilesystemEngine

@@ -5,9 +5,9 @@ import os
 from pathlib import Path
 
 import pytest
-from coordination_suite import contents
-from filled_journal import filled
-from leading_engine import DRIVER, leading
+from support.daemons.coordination_suite import contents
+from support.daemons.filled_journal import filled
+from support.daemons.leading_engine import DRIVER, leading
 
 from sparkd.coordination.filesystem.directory import RecoveryDirectory
 from sparkd.coordination.filesystem.engine import FilesystemEngine

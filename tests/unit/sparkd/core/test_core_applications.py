@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.applications import MAX_PROFILES

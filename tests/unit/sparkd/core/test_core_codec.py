@@ -8,7 +8,7 @@ from typing import Any
 import hypothesis.strategies as st
 import pytest
 from hypothesis import given, settings
-from random_budget import scale_to_budget
+from support.random_budget import scale_to_budget
 
 from sparkd.core import codec
 from sparkd.core.codec import CodecError, decode, encode

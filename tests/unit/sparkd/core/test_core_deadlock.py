@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.crash_loop import is_in_crash_loop

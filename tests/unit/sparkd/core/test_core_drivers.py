@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from core_harness import CoreHarness, a_driver
+from support.daemons.core_harness import CoreHarness, a_driver
 
 from sparkd.core import events
 from sparkd.core.effects import AcceptWorker, AckJournal, EndProcess, LaunchDriver, RefuseWorker, ReregisterWorker

@@ -6,8 +6,8 @@ import json
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
-from counted_steps import steps
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
+from support.daemons.counted_steps import steps
 
 from sparkd.core import events
 from sparkd.core.effects import Answer

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 import hypothesis.strategies as st
-from core_harness import CoreHarness, SimWorker, a_driver, an_app
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
-from random_budget import scale_to_budget
+from support.daemons.core_harness import CoreHarness, SimWorker, a_driver, an_app
+from support.random_budget import scale_to_budget
 
 from sparkd.core import events
 from sparkd.core.codec import encode

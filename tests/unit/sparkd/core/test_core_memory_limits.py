@@ -3,8 +3,8 @@
 import random
 
 import pytest
-from core_harness import CoreHarness, a_driver
-from random_budget import scale_to_budget
+from support.daemons.core_harness import CoreHarness, a_driver
+from support.random_budget import scale_to_budget
 
 from sparkd.core.effects import LaunchExecutor
 from sparkd.core.features import LIMITS, USERS

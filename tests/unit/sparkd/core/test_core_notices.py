@@ -3,7 +3,7 @@
 from unittest.mock import Mock
 
 import pytest
-from job_world import World
+from support.daemons.job_world import World
 
 from sparkd.commands.progress import Progress
 from sparkd.core import events

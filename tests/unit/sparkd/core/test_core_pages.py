@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from probes import pages
 from sparkd.core import events

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.values import Policy

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY, Size, Standing, capacity_for_percent, fair_share_of_free_capacity

@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness
+from support.daemons.core_harness import CoreHarness
 
 from sparkd.core import events, limits
 from sparkd.core.values import DriverDescription, Upload

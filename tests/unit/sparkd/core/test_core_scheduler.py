@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import hypothesis.strategies as st
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
 from hypothesis import given, settings
-from random_budget import scale_to_budget
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
+from support.random_budget import scale_to_budget
 
 from sparkd.core import events, ids
 from sparkd.core.entities import UNLIMITED, Worker

@@ -6,7 +6,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, SimWorker, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, SimWorker, a_driver, an_app
 
 from sparkd.coordination.api import StoredRecord
 from sparkd.core.effects import AcceptWorker, ForgetApplication

@@ -7,8 +7,8 @@ import random
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, an_app
-from counted_steps import steps
+from support.daemons.core_harness import CoreHarness, an_app
+from support.daemons.counted_steps import steps
 
 from sparkd.coordination.api import RECORD_LIMIT
 from sparkd.core import events

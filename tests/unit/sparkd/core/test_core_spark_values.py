@@ -6,7 +6,7 @@ import base64
 import json
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.codec import CodecError, decode, encode

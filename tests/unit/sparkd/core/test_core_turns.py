@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.values import Policy, Queue

@@ -8,7 +8,7 @@ import statistics
 from typing import Any
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.scheduling import admission, victims

@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from job_world import World
+from support.daemons.job_world import World
 
 from sparkd.core import events, stale_restore, writes
 from sparkd.core.effects import AckJournal, LaunchDriver

@@ -7,9 +7,9 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
-from http_fakes import FakeMaster, serving
-from sized_cluster import SizedCluster
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
+from support.daemons.http_fakes import FakeMaster, serving
+from support.daemons.sized_cluster import SizedCluster
 
 from sparkd.commands.progress import EXECUTOR_POLL_S, Progress
 from sparkd.core import events

@@ -3,8 +3,8 @@
 import dataclasses
 
 import pytest
-from core_harness import a_driver
-from sized_cluster import CORES, GPUS, HEAP, SMALL_JOB, STREAM, TASK_GPUS, SizedCluster, cores_of
+from support.daemons.core_harness import a_driver
+from support.daemons.sized_cluster import CORES, GPUS, HEAP, SMALL_JOB, STREAM, TASK_GPUS, SizedCluster, cores_of
 
 from sparkd.core import events, sizes
 from sparkd.core.effects import LaunchExecutor

@@ -5,8 +5,8 @@ import random
 import re
 from collections import Counter
 
-from random_budget import scale_to_budget
-from sized_cluster import CORES, GPUS, HEAP, SMALL_JOB, STREAM, TASK_GPUS, SizedCluster, cores_of
+from support.daemons.sized_cluster import CORES, GPUS, HEAP, SMALL_JOB, STREAM, TASK_GPUS, SizedCluster, cores_of
+from support.random_budget import scale_to_budget
 
 from sparkd.core import diagnosis, sizes
 

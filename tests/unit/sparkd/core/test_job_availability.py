@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from core_harness import a_driver, an_app
-from counted_steps import steps
-from job_world import World
+from support.daemons.core_harness import a_driver, an_app
+from support.daemons.counted_steps import steps
+from support.daemons.job_world import World
 
 from sparkd.core import events
 from sparkd.core.features import JOB_OPTIONS

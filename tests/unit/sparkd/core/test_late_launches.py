@@ -1,7 +1,7 @@
 """A launch command waits for the state store, so it can reach a worker after that worker has registered again."""
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 

@@ -1,7 +1,7 @@
 """An executor that exits while its worker is disconnected is replaced before the worker timeout."""
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.drivers import OBSTACLE_POLL_S

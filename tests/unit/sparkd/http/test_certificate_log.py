@@ -9,10 +9,10 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from async_polling import until
-from certificates import Authority
-from http_fakes import FakeMaster, FakeWorker
-from secure_web import SecureWeb
+from support.certificates import Authority
+from support.daemons.async_polling import until
+from support.daemons.http_fakes import FakeMaster, FakeWorker
+from support.daemons.secure_web import SecureWeb
 
 from sparkd.http.monitoring import certificate_log
 from sparkd.http.server import start_master_servers, start_worker_server

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from core_harness import CoreHarness, a_driver
+from support.daemons.core_harness import CoreHarness, a_driver
 
 from sparkd.core.features import DISCONNECT_TIMEOUTS, JOB_OPTIONS
 from sparkd.core.values import ProcessRef

@@ -15,10 +15,10 @@ from pathlib import Path
 import aiohttp
 import pytest
 from aiohttp import web
-from certificates import Authority
-from http_fakes import Client, FakeMaster, FakeWorker, serving
-from polling import DEADLINE_S
-from secure_web import PASSWORDS, SecureWeb, basic, bearer, user_line
+from support.certificates import Authority
+from support.daemons.http_fakes import Client, FakeMaster, FakeWorker, serving
+from support.daemons.secure_web import PASSWORDS, SecureWeb, basic, bearer, user_line
+from support.polling import DEADLINE_S
 
 from sparkd.core.values import DriverDescription
 from sparkd.http import api, connections, server

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any, cast
 
 import pytest
-from http_fakes import ME, OTHER, WORKER, FakeMaster, FakeWorker, Reply, report, serving
+from support.daemons.http_fakes import ME, OTHER, WORKER, FakeMaster, FakeWorker, Reply, report, serving
 
 from sparkd.coordination.api import SetAside
 from sparkd.core.cluster import Cluster

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from http_fakes import FakeMaster, master_settings, serving
+from support.daemons.http_fakes import FakeMaster, master_settings, serving
 
 from sparkd.client.rest import Token
 from sparkd.config.values import parse_token_key

@@ -8,9 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 from unittest.mock import Mock
 
-from certificates import Authority
-from http_fakes import FakeMaster, FakeWorker
-from secure_web import SecureWeb
+from support.certificates import Authority
+from support.daemons.http_fakes import FakeMaster, FakeWorker
+from support.daemons.secure_web import SecureWeb
 
 from sparkd.http.monitoring.metrics import MasterCollector, WorkerCollector
 from sparkd.settings import RecoverySettings, TlsFiles

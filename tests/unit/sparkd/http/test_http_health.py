@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from http_fakes import OTHER, FakeMaster, FakeWorker, serving
+from support.daemons.http_fakes import OTHER, FakeMaster, FakeWorker, serving
 
 from sparkd.core.states import MasterStatus
 

@@ -12,10 +12,10 @@ from types import FrameType
 from typing import Any
 
 import pytest
-from cli_masters import Masters
-from http_fakes import WORKER, FakeMaster, serving
-from master_harness import until
-from polling import DEADLINE_S, NEVER_S
+from support.daemons.cli_masters import Masters
+from support.daemons.http_fakes import WORKER, FakeMaster, serving
+from support.daemons.master_harness import until
+from support.polling import DEADLINE_S, NEVER_S
 
 from sparkd.client import rest as sparkd_client
 from sparkd.core.cluster import Cluster

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 from aiohttp import web
-from http_fakes import LOOPBACK, FakeMaster, FakeWorker, master_settings, serving
-from polling import DEADLINE_S
+from support.daemons.http_fakes import LOOPBACK, FakeMaster, FakeWorker, master_settings, serving
+from support.polling import DEADLINE_S
 
 from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.http import connections, server

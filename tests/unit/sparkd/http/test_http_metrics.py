@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from http_fakes import WORKER, FakeMaster, FakeWorker, report, serving
-from master_harness import MasterHarness
-from project import ROOT
 from prometheus_client.parser import text_string_to_metric_families
+from support.daemons.http_fakes import WORKER, FakeMaster, FakeWorker, report, serving
+from support.daemons.master_harness import MasterHarness
+from support.project import ROOT
 
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus

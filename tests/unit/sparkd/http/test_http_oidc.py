@@ -15,9 +15,9 @@ import jwt
 import pytest
 from aiohttp import web
 from cryptography.hazmat.primitives.asymmetric import rsa
-from http_fakes import Client, FakeMaster, serving
-from oidc_provider import DISCOVERY, Provider, load_signing_key
-from secure_web import SecureWeb, basic, bearer
+from support.daemons.http_fakes import Client, FakeMaster, serving
+from support.daemons.oidc_provider import DISCOVERY, Provider, load_signing_key
+from support.daemons.secure_web import SecureWeb, basic, bearer
 
 from sparkd import audit
 from sparkd.config.users import parse_users_file

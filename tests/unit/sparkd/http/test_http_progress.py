@@ -13,10 +13,10 @@ from unittest.mock import AsyncMock
 
 import pytest
 from aiohttp import web
-from async_polling import until
-from http_fakes import WORKER, FakeMaster, master_settings, serving
-from polling import DEADLINE_S, NEVER_S
-from secure_web import KEY, SecureWeb
+from support.daemons.async_polling import until
+from support.daemons.http_fakes import WORKER, FakeMaster, master_settings, serving
+from support.daemons.secure_web import KEY, SecureWeb
+from support.polling import DEADLINE_S, NEVER_S
 
 from sparkd.config.users import format_user_line
 from sparkd.core import events

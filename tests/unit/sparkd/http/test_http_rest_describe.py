@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from http_fakes import WORKER, FakeMaster, master_settings
+from support.daemons.http_fakes import WORKER, FakeMaster, master_settings
 
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.values import DriverDescription

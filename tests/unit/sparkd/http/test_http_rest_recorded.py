@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from http_fakes import WORKER, Client, FakeMaster, Reply, master_settings, report, serving
+from support.daemons.http_fakes import WORKER, Client, FakeMaster, Reply, master_settings, report, serving
 
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus

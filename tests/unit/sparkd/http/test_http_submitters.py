@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 from aiohttp import web
-from async_polling import until
-from http_fakes import WORKER, Client, FakeMaster, FakeWorker, Reply, report, serving
-from polling import NEVER_S
-from secure_web import KEY, SecureWeb, basic, bearer, user_line
+from support.daemons.async_polling import until
+from support.daemons.http_fakes import WORKER, Client, FakeMaster, FakeWorker, Reply, report, serving
+from support.daemons.secure_web import KEY, SecureWeb, basic, bearer, user_line
+from support.polling import NEVER_S
 
 from sparkd import cli
 from sparkd.config.users import format_user_line, parse_users_file

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from ui_harness import UiHarness, shared_cluster
+from support.daemons.ui_harness import UiHarness, shared_cluster
 
 from sparkd.core import events
 from sparkd.core.features import JOB_OPTIONS

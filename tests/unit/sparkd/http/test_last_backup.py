@@ -9,9 +9,9 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from http_fakes import FakeMaster
-from project import require_controller_python
 from prometheus_client import generate_latest
+from support.daemons.http_fakes import FakeMaster
+from support.project import require_controller_python
 
 from sparkd.config.loader import load_master_settings
 from sparkd.coordination import backup_directory

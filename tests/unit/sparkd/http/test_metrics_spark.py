@@ -13,9 +13,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from async_polling import until
-from http_fakes import WORKER, FakeMaster, FakeWorker, master_settings, serving
-from polling import DEADLINE_S
+from support.daemons.async_polling import until
+from support.daemons.http_fakes import WORKER, FakeMaster, FakeWorker, master_settings, serving
+from support.polling import DEADLINE_S
 
 from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.config.metrics import read_sinks

@@ -9,9 +9,9 @@ from pathlib import Path
 from urllib.parse import quote
 
 import pytest
-from async_polling import until
-from ui_harness import FakeMaster, FakeStderr, UiHarness
-from ui_reading import page, request, row, ui_session, visible
+from support.daemons.async_polling import until
+from support.daemons.ui_harness import FakeMaster, FakeStderr, UiHarness
+from support.daemons.ui_reading import page, request, row, ui_session, visible
 
 from sparkd.core import events
 from sparkd.core.features import BACKFILLS

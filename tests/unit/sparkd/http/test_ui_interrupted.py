@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from http_fakes import FakeMaster, serving
+from support.daemons.http_fakes import FakeMaster, serving
 
 from sparkd.core.states import MasterStatus
 

@@ -6,8 +6,8 @@ import re
 from dataclasses import replace
 
 import pytest
-from ui_harness import UiHarness
-from ui_reading import page, request, visible
+from support.daemons.ui_harness import UiHarness
+from support.daemons.ui_reading import page, request, visible
 
 from sparkd.core import events
 from sparkd.core.effects import Answer

@@ -7,11 +7,11 @@ from dataclasses import replace
 from pathlib import Path
 from unittest.mock import AsyncMock
 
-import http_fakes
 import pytest
-from secure_web import SecureWeb, basic
-from ui_harness import UiHarness, shared_cluster
-from ui_reading import gauges, page, request, row, visible
+from support.daemons import http_fakes
+from support.daemons.secure_web import SecureWeb, basic
+from support.daemons.ui_harness import UiHarness, shared_cluster
+from support.daemons.ui_reading import gauges, page, request, row, visible
 
 from sparkd.commands import manage
 from sparkd.core import codec, events

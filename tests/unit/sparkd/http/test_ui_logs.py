@@ -11,11 +11,11 @@ from pathlib import Path
 
 import aiohttp
 import pytest
-from async_polling import until
-from full_disk import write_log_with_gap
-from http_fakes import WORKER, Client, FakeMaster, FakeWorker, report, serving
-from polling import DEADLINE_S
-from ui_reading import visible
+from support.daemons.async_polling import until
+from support.daemons.full_disk import write_log_with_gap
+from support.daemons.http_fakes import WORKER, Client, FakeMaster, FakeWorker, report, serving
+from support.daemons.ui_reading import visible
+from support.polling import DEADLINE_S
 
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus

@@ -6,8 +6,8 @@ from dataclasses import replace
 from urllib.parse import quote
 
 import pytest
-from ui_harness import FakeMaster, FakeStderr, UiHarness
-from ui_reading import page, row, ui_session
+from support.daemons.ui_harness import FakeMaster, FakeStderr, UiHarness
+from support.daemons.ui_reading import page, row, ui_session
 
 from sparkd.core import events
 

@@ -12,9 +12,9 @@ from typing import Any
 import aiohttp
 import pytest
 from aiohttp import web
-from polling import DEADLINE_S
-from ui_harness import SPARK83, FakeMaster, FakeStatusApi, FakeWorker, UiHarness, busy_cluster
-from ui_reading import ui_session
+from support.daemons.ui_harness import SPARK83, FakeMaster, FakeStatusApi, FakeWorker, UiHarness, busy_cluster
+from support.daemons.ui_reading import ui_session
+from support.polling import DEADLINE_S
 
 from sparkd.coordination.api import SetAside
 from sparkd.core import events

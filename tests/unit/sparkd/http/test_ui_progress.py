@@ -7,10 +7,10 @@ import re
 from dataclasses import replace
 
 import pytest
-from async_polling import until
-from polling import DEADLINE_S
-from ui_harness import STAGE, USAGE, FakeMaster, FakeStatusApi, UiHarness, spark_cluster
-from ui_reading import page, row, ui_session, visible
+from support.daemons.async_polling import until
+from support.daemons.ui_harness import STAGE, USAGE, FakeMaster, FakeStatusApi, UiHarness, spark_cluster
+from support.daemons.ui_reading import page, row, ui_session, visible
+from support.polling import DEADLINE_S
 
 from sparkd.core import events
 from sparkd.core.job_progress import JobProgress

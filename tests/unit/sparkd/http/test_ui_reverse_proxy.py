@@ -8,9 +8,9 @@ import dataclasses
 import aiohttp
 import pytest
 from aiohttp import web
-from polling import DEADLINE_S
-from ui_harness import FakeMaster, FakeWorker, UiHarness, serve
-from ui_reading import ui_session
+from support.daemons.ui_harness import FakeMaster, FakeWorker, UiHarness, serve
+from support.daemons.ui_reading import ui_session
+from support.polling import DEADLINE_S
 
 from sparkd.config.loader import load_master_settings, load_worker_settings
 from sparkd.core import events

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 from aiohttp import web
-from certificates import Authority
-from http_fakes import WORKER, FakeMaster, FakeWorker, serving
-from secure_web import SecureWeb, basic
+from support.certificates import Authority
+from support.daemons.http_fakes import WORKER, FakeMaster, FakeWorker, serving
+from support.daemons.secure_web import SecureWeb, basic
 
 from sparkd.core import events
 from sparkd.core.values import ApplicationDescription

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 
-from ui_harness import UiHarness, shared_cluster
-from ui_reading import gauges, page, request, row, visible
+from support.daemons.ui_harness import UiHarness, shared_cluster
+from support.daemons.ui_reading import gauges, page, request, row, visible
 
 from sparkd.core import events
 from sparkd.core.states import MasterStatus

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from http_fakes import WORKER, FakeMaster, FakeWorker, report, serving
-from secure_web import SecureWeb, basic
-from ui_harness import UiHarness
+from support.daemons.http_fakes import WORKER, FakeMaster, FakeWorker, report, serving
+from support.daemons.secure_web import SecureWeb, basic
+from support.daemons.ui_harness import UiHarness
 
 from sparkd.core.entities import Driver
 from sparkd.core.events import SubmitDriver, WorkerRegistered

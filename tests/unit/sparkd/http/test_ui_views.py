@@ -7,7 +7,7 @@ from pathlib import Path
 
 from hypothesis import given
 from hypothesis import strategies as st
-from ui_harness import RECOVERY, SPARK82, SPARK83, FakeMaster, UiHarness, busy_cluster
+from support.daemons.ui_harness import RECOVERY, SPARK82, SPARK83, FakeMaster, UiHarness, busy_cluster
 
 from sparkd.core import events
 from sparkd.core.states import MasterStatus

@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
-from http_fakes import ME, WORKER, Client, FakeMaster, FakeWorker, report, serving
-from secure_web import SecureWeb, basic
+from support.daemons.http_fakes import ME, WORKER, Client, FakeMaster, FakeWorker, report, serving
+from support.daemons.secure_web import SecureWeb, basic
 
 from sparkd.core.events import RegisterApplication, SubmitDriver, WorkerRegistered
 from sparkd.core.values import ApplicationDescription, DriverDescription

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from polling import DEADLINE_S, until
+from support.polling import DEADLINE_S, until
 
 from sparkd import cli, up
 from sparkd.localcluster import process as up_child

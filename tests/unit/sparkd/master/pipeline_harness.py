@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
 
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.core.effects import AckJournal, Answer, Effect, Outcome, Write
 from sparkd.core.events import Event, KillAllDrivers, Paused, Tick, WorkerHeartbeat

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from gateway_harness import LINES
-from spark_env_harness import FIXTURES
+from support.daemons.gateway_harness import LINES
+from support.daemons.spark_env_harness import FIXTURES
 
 from sparkd.config.precedence import add_cluster_defaults, add_host_defaults
 from sparkd.config.supplied_secrets import fingerprint_host_secrets

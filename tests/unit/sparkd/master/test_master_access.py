@@ -11,8 +11,8 @@ from ipaddress import ip_network
 
 import aiohttp
 import pytest
-from master_harness import SECRET, MasterHarness, alive, until
-from secure_web import KEY, PASSWORDS, SecureWeb, basic, bearer, user_line
+from support.daemons.master_harness import SECRET, MasterHarness, alive, until
+from support.daemons.secure_web import KEY, PASSWORDS, SecureWeb, basic, bearer, user_line
 
 from sparkd import audit, cli
 from sparkd.client.rest import Client, Token, addresses

@@ -6,7 +6,7 @@ import asyncio
 import gc
 
 import pytest
-from master_harness import TRUE, MasterHarness
+from support.daemons.master_harness import TRUE, MasterHarness
 
 from sparkd.core.entities import Driver
 from sparkd.master import term

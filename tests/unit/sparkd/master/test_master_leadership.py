@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 import pytest
-from master_harness import TRUE, MasterHarness, alive, engine_of, settings, until
-from memory_engine import MemoryEngine
+from support.daemons.master_harness import TRUE, MasterHarness, alive, engine_of, settings, until
+from support.memory_engine import MemoryEngine
 
 from sparkd import __version__
 from sparkd.coordination import records

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from master_harness import MasterHarness, engine_of
+from support.daemons.master_harness import MasterHarness, engine_of
 
 from sparkd.config.precedence import inherit_cluster_defaults
 from sparkd.coordination.api import MasterAddress

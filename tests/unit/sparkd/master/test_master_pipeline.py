@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from master_harness import until
 from pipeline_harness import ack, running_pipeline, settle, write
-from polling import DEADLINE_S
+from support.daemons.master_harness import until
+from support.polling import DEADLINE_S
 
 from sparkd.coordination.api import Interrupted, NotLeader, OutcomeUnknown, RecordTooLarge, StoreUnavailable
 from sparkd.core.effects import Answer, Outcome, Write

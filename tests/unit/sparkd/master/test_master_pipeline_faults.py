@@ -7,8 +7,8 @@ import json
 import time
 
 import pytest
-from master_harness import until
 from pipeline_harness import running_pipeline, settle
+from support.daemons.master_harness import until
 
 from sparkd.client.proxy import UpstreamResponse
 from sparkd.coordination.api import NotLeader, StoreUnavailable

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import aiohttp.test_utils
 import pytest
-from master_harness import alive, settings, until
-from worker_harness import settings as worker_settings
-from worker_harness import shell, working
+from support.daemons.master_harness import alive, settings, until
+from support.daemons.worker_harness import settings as worker_settings
+from support.daemons.worker_harness import shell, working
 
 from sparkd.config.cluster_secret_files import ClusterSecretFiles
 from sparkd.core.cluster_secrets import ACCEPTED_PREFIX, HISTORY_NAME, ClusterSecrets

@@ -9,12 +9,12 @@ from types import SimpleNamespace
 
 import aiohttp
 import pytest
-from gateway_harness import GatewayHarness
-from http_fakes import FakeMaster
-from master_harness import TRUE, alive, settings, until
-from memory_engine import MemoryEngine, MemoryEnsemble
-from peer_harness import Cluster
 from pipeline_harness import ack, running_pipeline, settle, write
+from support.daemons.gateway_harness import GatewayHarness
+from support.daemons.http_fakes import FakeMaster
+from support.daemons.master_harness import TRUE, alive, settings, until
+from support.daemons.peer_harness import Cluster
+from support.memory_engine import MemoryEngine, MemoryEnsemble
 
 from sparkd.core.effects import Outcome, Write
 from sparkd.core.events import UnregisterApplication

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, a_driver
-from master_harness import MasterHarness, engine_of
+from support.daemons.core_harness import CoreHarness, a_driver
+from support.daemons.master_harness import MasterHarness, engine_of
 
 from sparkd.coordination.api import MasterAddress
 from sparkd.core import features

@@ -7,8 +7,8 @@ import logging
 from collections.abc import Sequence
 
 import pytest
-from master_harness import MasterHarness, alive, until
-from memory_engine import MemoryEngine
+from support.daemons.master_harness import MasterHarness, alive, until
+from support.memory_engine import MemoryEngine
 
 from sparkd.coordination.api import StoredRecord
 from sparkd.core import recovery

@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import worker_harness
-from master_harness import TRUE, alive, settings, until
-from memory_engine import MemoryEngine
-from polling import DEADLINE_S
+from support.daemons import worker_harness
+from support.daemons.master_harness import TRUE, alive, settings, until
+from support.memory_engine import MemoryEngine
+from support.polling import DEADLINE_S
 
 from sparkd.errors import NotDurable
 from sparkd.master.daemon import Master

@@ -7,8 +7,8 @@ import contextlib
 from collections.abc import AsyncIterator
 from pathlib import Path
 
-from master_harness import SECRET, MasterHarness, alive, engine_of, until
-from worker_harness import shell
+from support.daemons.master_harness import SECRET, MasterHarness, alive, engine_of, until
+from support.daemons.worker_harness import shell
 
 from sparkd.core.states import MasterStatus
 from sparkd.master.daemon import Master

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from master_harness import MasterHarness, engine_of, until
+from support.daemons.master_harness import MasterHarness, engine_of, until
 
 from sparkd.config import precedence
 from sparkd.config.portability import select_portable_defaults

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 import pytest
-from worker_harness import ref
+from support.daemons.worker_harness import ref
 
 from sparkd.processes import control_dir
 from sparkd.processes.control_dir import create_and_lock, find_worker_directories

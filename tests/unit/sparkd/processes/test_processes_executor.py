@@ -7,7 +7,7 @@ import errno
 from pathlib import Path
 
 import pytest
-import spark_homes
+from support.daemons import spark_homes
 
 from sparkd.config.files import parse_properties, split_argument_file
 from sparkd.core.values import DriverDescription, ProcessRef

@@ -8,8 +8,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from polling import DEADLINE_S
-from worker_harness import Master, settings, shell, until, working
+from support.daemons.worker_harness import Master, settings, shell, until, working
+from support.polling import DEADLINE_S
 
 from sparkd.core.values import ProcessRef
 from sparkd.processes.control_dir import find_worker_directories

@@ -8,7 +8,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.config.loader import load_worker_settings
 from sparkd.core.values import DriverDescription

@@ -8,9 +8,9 @@ import os
 from pathlib import Path
 
 import pytest
-from filled_journal import filled, report
 from hypothesis import given
 from hypothesis import strategies as st
+from support.daemons.filled_journal import filled, report
 
 from sparkd.processes import journal as module
 from sparkd.processes.journal import Contents, Journal, decode_line, encode_line, replay_journal

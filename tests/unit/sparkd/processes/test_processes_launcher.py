@@ -15,8 +15,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from fake_launcher import JOBS_GID, imitate_cgroups, serving
-from polling import DEADLINE_S
+from support.daemons.fake_launcher import JOBS_GID, imitate_cgroups, serving
+from support.polling import DEADLINE_S
 
 from sparkd.processes import launcher as real
 from sparkd.processes import launcher_client, orphan_scan, shim

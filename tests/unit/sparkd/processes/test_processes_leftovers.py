@@ -7,8 +7,8 @@ import time
 from unittest.mock import Mock
 
 import pytest
-from polling import until
-from project_jobs import tree
+from support.daemons.project_jobs import tree
+from support.polling import until
 
 from sparkd.client import fetching
 from sparkd.core.values import DriverDescription, ProcessRef, Upload

@@ -12,8 +12,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from polling import is_running
-from worker_harness import ref, until
+from support.daemons.worker_harness import ref, until
+from support.polling import is_running
 
 from sparkd.processes import runs, shim
 from sparkd.processes.control_dir import find_worker_directories

@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 
 import pytest
-from full_disk import drop_output, write_log_with_gap
+from support.daemons.full_disk import drop_output, write_log_with_gap
 
 from sparkd.http import saved_logs
 from sparkd.processes import shim

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.processes import runs, shim
 from sparkd.processes.runs import NEVER, Run

@@ -9,10 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-import spark_homes
-from gateway_harness import BACKEND, LINES, described, submission
-from http_fakes import FakeMaster
-from worker_harness import until
+from support.daemons import spark_homes
+from support.daemons.gateway_harness import BACKEND, LINES, described, submission
+from support.daemons.http_fakes import FakeMaster
+from support.daemons.worker_harness import until
 
 from sparkd.config import files as config_files
 from sparkd.core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport

@@ -14,9 +14,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from polling import is_running
 from shim_memory import MAX_MEMORY_RATIO, memory_ratio
-from worker_harness import until
+from support.daemons.worker_harness import until
+from support.polling import is_running
 
 from sparkd.processes import runs, shim
 from sparkd.processes.prefork import ShimLauncher

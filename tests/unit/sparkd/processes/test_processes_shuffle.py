@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.config.loader import load_worker_settings
 from sparkd.localcluster.spec import free_ports

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from project import require_controller_python
+from support.project import require_controller_python
 
 from sparkd.config import files
 from sparkd.core.values import INHERITS_PROPERTY, DriverDescription, ProcessRef
@@ -91,7 +91,7 @@ def test_a_computed_executor_grows_to_the_programs_task_size(start, computed, co
 )
 def test_the_recommended_defaults_follow_the_builder(start, options, key, value):
     require_controller_python()
-    from computed_defaults import portable_defaults
+    from support.computed_defaults import portable_defaults
 
     properties, others = start("ORIGINAL", portable_defaults(), builder=options.split())
     assert properties.get(key) == value
@@ -100,7 +100,7 @@ def test_the_recommended_defaults_follow_the_builder(start, options, key, value)
 
 def test_the_recommended_defaults_follow_assigned_options(start):
     require_controller_python()
-    from computed_defaults import portable_defaults
+    from support.computed_defaults import portable_defaults
 
     properties, _ = start("--driver-memory=3g pyspark-shell", portable_defaults())
     assert properties["spark.driver.maxResultSize"] == "1536m"

@@ -14,9 +14,9 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
-from polling import DEADLINE_S
 from shim_memory import MAX_MEMORY_RATIO, memory_ratio
-from worker_harness import until
+from support.daemons.worker_harness import until
+from support.polling import DEADLINE_S
 
 from sparkd.processes import verifier
 from sparkd.processes.runs import Run, ShimSpec

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from sparkd.config import keys
 from sparkd.core.values import DriverDescription, ProcessRef

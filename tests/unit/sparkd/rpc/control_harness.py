@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.core.values import Epoch
 from sparkd.rpc import control

@@ -2,14 +2,8 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
-import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "fuzz"))
-
 import fuzz_rpc
+import pytest
 from fuzz_rpc import BrokenError, Fuzzer
 
 from sparkd.rpc.java.graph import StreamError

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from random import Random
 
 import pytest
-from java_graphs import FIXTURES, MAGIC
+from support.daemons.java_graphs import FIXTURES, MAGIC
 
 from sparkd.rpc.java import mutf
 from sparkd.rpc.java.graph import Block, JavaArray, JavaClass, Limits, StreamError

@@ -11,8 +11,8 @@ from random import Random
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from java_graphs import FIXTURES, difference, random_graph, recorded
-from random_budget import scale_to_budget
+from support.daemons.java_graphs import FIXTURES, difference, random_graph, recorded
+from support.random_budget import scale_to_budget
 
 from sparkd.rpc.java.graph import Block, ClassData, ClassDesc, Field, JavaArray, JavaObject, Limits
 from sparkd.rpc.java.reader import deserialize

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 
 import pytest
-from master_harness import MasterHarness, Worker, until
+from support.daemons.master_harness import MasterHarness, Worker, until
 
 from sparkd.rpc import messages as msg
 

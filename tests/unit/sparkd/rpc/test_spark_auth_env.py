@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from spark_env_harness import CODEC, LINES, OLD, Endpoint, EnvHarness, next_frame, one_way, question, two_envs
+from support.daemons.spark_env_harness import CODEC, LINES, OLD, Endpoint, EnvHarness, next_frame, one_way, question, two_envs
 
 from sparkd.rpc.spark import env as env_module
 from sparkd.rpc.spark import frames

@@ -8,8 +8,8 @@ import typing
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from random_budget import scale_to_budget
-from spark_messages import ALL, ANY, APPLICATION, CLASSES, COMMAND, DRIVER, MASTER, NEW, differences, nodes
+from support.daemons.spark_messages import ALL, ANY, APPLICATION, CLASSES, COMMAND, DRIVER, MASTER, NEW, differences, nodes
+from support.random_budget import scale_to_budget
 
 from sparkd.rpc.java import reader, writer
 from sparkd.rpc.java.graph import ClassData, ClassDesc, Field, JavaArray, JavaObject, Node, StreamError

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from spark_env_harness import CODEC, DRIVER, Endpoint, next_frame, one_way, question, two_envs
+from support.daemons.spark_env_harness import CODEC, DRIVER, Endpoint, next_frame, one_way, question, two_envs
 
 from sparkd.rpc.spark import env as env_module
 from sparkd.rpc.spark import frames

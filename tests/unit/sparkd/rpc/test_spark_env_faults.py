@@ -10,7 +10,7 @@ from collections import Counter
 from typing import Any
 
 import pytest
-from spark_env_harness import CODEC, OLD, Endpoint, one_way, question, two_envs
+from support.daemons.spark_env_harness import CODEC, OLD, Endpoint, one_way, question, two_envs
 
 from sparkd.rpc.spark import env as env_module
 from sparkd.rpc.spark import frames

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from counted_steps import steps
+from support.daemons.counted_steps import steps
 
 from sparkd.rpc.java import reader, writer
 from sparkd.rpc.java.graph import SC_SERIALIZABLE, ClassData, ClassDesc, Field, JavaObject, StreamError

@@ -8,8 +8,8 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from master_harness import alive
-from peer_harness import peer_cluster
+from support.daemons.master_harness import alive
+from support.daemons.peer_harness import peer_cluster
 
 from sparkd.rpc.spark import messages as m
 

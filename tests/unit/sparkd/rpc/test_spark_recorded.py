@@ -11,7 +11,7 @@ import re
 from pathlib import Path
 
 import pytest
-from spark_messages import differences
+from support.daemons.spark_messages import differences
 
 from sparkd.rpc.java import reader
 from sparkd.rpc.java.graph import JavaObject

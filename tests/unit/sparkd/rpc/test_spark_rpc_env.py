@@ -7,7 +7,20 @@ import socket
 from types import SimpleNamespace
 
 import pytest
-from spark_env_harness import CODEC, DRIVER, FIXTURES, LINES, MIDDLE, NEW, OLD, Endpoint, next_frame, one_way, question, two_envs
+from support.daemons.spark_env_harness import (
+    CODEC,
+    DRIVER,
+    FIXTURES,
+    LINES,
+    MIDDLE,
+    NEW,
+    OLD,
+    Endpoint,
+    next_frame,
+    one_way,
+    question,
+    two_envs,
+)
 
 from sparkd.rpc.spark import frames
 from sparkd.rpc.spark.env import AskFailed, AskTimeout, Peer, PeerLost, RemoteFailure, SparkEnv

@@ -64,7 +64,7 @@ def test_built_collections_can_be_read(builder: Builder) -> None:
 
 def test_built_collections_match_recordings() -> None:
     """Lists and maps have exactly the form that Scala writes."""
-    from spark_messages import differences
+    from support.daemons.spark_messages import differences
 
     for version, line in (("2.12", LINES.all_versions()[0]), ("2.13", LINES.newest_version)):
         builder = Builder(line)

@@ -6,7 +6,7 @@ import random
 import struct
 
 import pytest
-from suid_classes import NAMES, STRING, class_file, compiled
+from support.daemons.suid_classes import NAMES, STRING, class_file, compiled
 
 from sparkd.rpc.suid import classfile
 from sparkd.rpc.suid.classfile import ClassFileError, Member, parse

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 
 import pytest
-from suid_classes import EXPECTED, NAMES, class_file, compiled
+from support.daemons.suid_classes import EXPECTED, NAMES, class_file, compiled
 
 from sparkd.rpc.java.graph import Field
 from sparkd.rpc.suid import compute

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from suid_classes import class_file, jar, spark_home
+from support.daemons.suid_classes import class_file, jar, spark_home
 
 from sparkd.rpc.suid import homes, lines, tables
 from sparkd.rpc.suid.classes import ESSENTIAL

@@ -1,7 +1,7 @@
 import contextlib
 
 import pytest
-from schedule_world import World
+from support.daemons.schedule_world import World
 
 
 @pytest.fixture

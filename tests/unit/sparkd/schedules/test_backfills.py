@@ -8,8 +8,8 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from polling import until
-from schedule_world import ADA, OLGA, rejection, time_of
+from support.daemons.schedule_world import ADA, OLGA, rejection, time_of
+from support.polling import until
 
 from sparkd.client import rest
 from sparkd.commands import schedule_runs

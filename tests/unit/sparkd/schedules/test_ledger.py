@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from schedule_world import JOB, rejection, time_of
+from support.daemons.schedule_world import JOB, rejection, time_of
 
 from sparkd.coordination.api import MasterAddress
 from sparkd.core import codec, events

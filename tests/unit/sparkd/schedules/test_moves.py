@@ -8,8 +8,8 @@ from itertools import pairwise
 from types import SimpleNamespace
 
 import pytest
-from random_budget import scale_to_budget
-from schedule_world import JOB, rejection, time_of
+from support.daemons.schedule_world import JOB, rejection, time_of
+from support.random_budget import scale_to_budget
 
 from sparkd.core.schedule_records import Schedule
 from sparkd.schedules import cron, history, ledger, placeholders, rules

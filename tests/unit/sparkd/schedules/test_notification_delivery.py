@@ -7,10 +7,10 @@ import os
 from dataclasses import replace
 
 import pytest
-from certificates import Authority
-from polling import NEVER_S, until
-from schedule_world import JOB, NIGHTLY, time_of
-from webhooks import SECRET, Webhook, write_urls
+from support.certificates import Authority
+from support.daemons.schedule_world import JOB, NIGHTLY, time_of
+from support.polling import NEVER_S, until
+from support.webhooks import SECRET, Webhook, write_urls
 
 from sparkd.client import Refused
 from sparkd.coordination.api import MasterAddress

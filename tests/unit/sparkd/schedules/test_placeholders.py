@@ -6,7 +6,7 @@ from datetime import datetime
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from schedule_world import JOB
+from support.daemons.schedule_world import JOB
 
 from sparkd.core import events
 from sparkd.http.descriptions import BadDescription, parse_description

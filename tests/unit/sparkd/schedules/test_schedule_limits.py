@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from schedule_world import JOB, time_of
+from support.daemons.schedule_world import JOB, time_of
 
 from sparkd.client import Refused
 from sparkd.core.schedule_records import KnownRequest, Peak, Result, Schedule, SkippedRuns, Span, WriteHistory

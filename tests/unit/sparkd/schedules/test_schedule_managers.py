@@ -4,7 +4,7 @@ import logging
 from dataclasses import replace
 
 import pytest
-from schedule_world import ADA, BOB, NIGHTLY, OLGA, time_of
+from support.daemons.schedule_world import ADA, BOB, NIGHTLY, OLGA, time_of
 
 from sparkd.client import Refused
 from sparkd.core import events

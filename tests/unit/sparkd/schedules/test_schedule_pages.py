@@ -8,9 +8,9 @@ from dataclasses import replace
 from urllib.parse import urlencode, urlsplit
 
 import pytest
-from master_harness import settings
-from schedule_world import time_of
-from ui_reading import row
+from support.daemons.master_harness import settings
+from support.daemons.schedule_world import time_of
+from support.daemons.ui_reading import row
 
 from sparkd.core import events
 from sparkd.http.ui import master_pages

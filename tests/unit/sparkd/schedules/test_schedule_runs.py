@@ -4,8 +4,8 @@ import logging
 from dataclasses import replace
 
 import pytest
-from polling import until
-from schedule_world import JOB, rejection, time_of
+from support.daemons.schedule_world import JOB, rejection, time_of
+from support.polling import until
 
 from sparkd.coordination.api import MasterAddress
 from sparkd.core import events

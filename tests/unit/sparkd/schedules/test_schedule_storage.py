@@ -6,9 +6,9 @@ import os
 from dataclasses import replace
 
 import pytest
-from master_harness import SECRET
-from polling import until
-from schedule_world import ADA, BOB, JOB, NIGHTLY, OLGA, SHARED, VERA, time_of
+from support.daemons.master_harness import SECRET
+from support.daemons.schedule_world import ADA, BOB, JOB, NIGHTLY, OLGA, SHARED, VERA, time_of
+from support.polling import until
 
 from sparkd.client import Refused, Uploads, addresses, request
 from sparkd.config.supplied_secrets import fingerprint_host_secrets

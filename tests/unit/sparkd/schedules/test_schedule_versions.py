@@ -4,7 +4,7 @@ import json
 import subprocess
 
 import pytest
-from schedule_world import ADA, NIGHTLY, OLGA, VERA
+from support.daemons.schedule_world import ADA, NIGHTLY, OLGA, VERA
 
 from sparkd.core import events
 from sparkd.core.values import ProcessReport, Usage

@@ -12,8 +12,8 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 import pytest
-from polling import until
-from schedule_world import rejection, time_of
+from support.daemons.schedule_world import rejection, time_of
+from support.polling import until
 
 from sparkd.client import Client, Refused
 from sparkd.core import codec, events

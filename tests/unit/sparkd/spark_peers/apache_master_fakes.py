@@ -8,8 +8,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from master_harness import until
-from spark_peers import HOST, line_of, shipped
+from support.daemons.master_harness import until
+from support.daemons.spark_peers import HOST, line_of, shipped
 
 from sparkd.core.values import Epoch, ProcessReport, WorkerInfo
 from sparkd.rpc import messages as wire

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from gateway_harness import LINES, Driver
+from support.daemons.gateway_harness import LINES, Driver
 
 from sparkd.core.entities import Application
 from sparkd.master.daemon import Master

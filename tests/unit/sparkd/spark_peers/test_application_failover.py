@@ -6,12 +6,12 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, an_app
-from gateway_harness import Driver, GatewayHarness, described
 from gateway_peers import Intruder, app, apps
-from master_harness import alive, engine_of, until
-from peer_harness import Cluster
-from polling import DEADLINE_S, NEVER_S
+from support.daemons.core_harness import CoreHarness, an_app
+from support.daemons.gateway_harness import Driver, GatewayHarness, described
+from support.daemons.master_harness import alive, engine_of, until
+from support.daemons.peer_harness import Cluster
+from support.polling import DEADLINE_S, NEVER_S
 
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.core import events

@@ -6,8 +6,8 @@ import json
 from dataclasses import replace
 
 import pytest
-from gateway_harness import BACKEND, LINES, GatewayHarness, described, submission
-from spark_env_harness import FIXTURES
+from support.daemons.gateway_harness import BACKEND, LINES, GatewayHarness, described, submission
+from support.daemons.spark_env_harness import FIXTURES
 
 from sparkd.core.codec import encode
 from sparkd.core.values import DriverDescription

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from aiohttp import web
-from certificates import Authority
+from support.certificates import Authority
 
 from sparkd.settings import TlsFiles
 from sparkd.spark_peers import driver_page

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any, get_args
 
 import pytest
-import spark_messages
-from gateway_harness import BACKEND, Driver, GatewayHarness, described, submission
-from master_harness import TRUE, Worker, alive, settings, until
+from support.daemons import spark_messages
+from support.daemons.gateway_harness import BACKEND, Driver, GatewayHarness, described, submission
+from support.daemons.master_harness import TRUE, Worker, alive, settings, until
 
 from sparkd.config.files import FILE_LIMIT
 from sparkd.config.users import UsersFile, format_user_line

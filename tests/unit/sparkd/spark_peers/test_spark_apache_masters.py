@@ -8,9 +8,9 @@ from dataclasses import replace
 
 import pytest
 from apache_master_fakes import Master, Worker, masters, worker
-from gateway_harness import described, submission
-from master_harness import ATTEMPT_S, until
-from spark_peers import HOST, line_of, shipped
+from support.daemons.gateway_harness import described, submission
+from support.daemons.master_harness import ATTEMPT_S, until
+from support.daemons.spark_peers import HOST, line_of, shipped
 
 from sparkd.core.values import ProcessRef, ProcessReport
 from sparkd.rpc import messages as wire

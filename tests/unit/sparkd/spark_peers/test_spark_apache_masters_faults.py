@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 from apache_master_fakes import Master, Worker, masters, worker
-from counted_steps import steps
-from polling import DEADLINE_S
-from spark_peers import HOST, line_of
+from support.daemons.counted_steps import steps
+from support.daemons.spark_peers import HOST, line_of
+from support.polling import DEADLINE_S
 
 from sparkd.processes import verifier
 from sparkd.rpc import messages as wire

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 from aiohttp import web
-from gateway_harness import LINES, GatewayHarness, described, submission
-from master_harness import alive
+from support.daemons.gateway_harness import LINES, GatewayHarness, described, submission
+from support.daemons.master_harness import alive
 
 from sparkd.rpc.spark import messages as sm
 from sparkd.rpc.spark.peer import AskTimeout, RemoteFailure

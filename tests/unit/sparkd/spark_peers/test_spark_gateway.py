@@ -8,9 +8,9 @@ import re
 from dataclasses import replace
 
 import pytest
-from gateway_harness import Driver, GatewayHarness, described
 from gateway_peers import app, apps
-from master_harness import alive, engine_of, until
+from support.daemons.gateway_harness import Driver, GatewayHarness, described
+from support.daemons.master_harness import alive, engine_of, until
 
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.core.states import ApplicationState, MasterStatus

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from gateway_harness import GatewayHarness, submission
-from master_harness import TRUE, alive, engine_of, until
+from support.daemons.gateway_harness import GatewayHarness, submission
+from support.daemons.master_harness import TRUE, alive, engine_of, until
 
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.core.states import DriverState, MasterStatus

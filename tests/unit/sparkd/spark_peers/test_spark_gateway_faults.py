@@ -8,9 +8,9 @@ import logging
 from pathlib import Path
 
 import pytest
-from gateway_harness import GatewayHarness, described, submission
 from gateway_peers import Intruder
-from master_harness import alive, until
+from support.daemons.gateway_harness import GatewayHarness, described, submission
+from support.daemons.master_harness import alive, until
 
 from sparkd.core.values import DriverDescription
 from sparkd.master.daemon import Master

@@ -9,10 +9,10 @@ from typing import Any
 from unittest.mock import AsyncMock, Mock
 
 import pytest
-from gateway_harness import submission
-from master_harness import until
-from peer_harness import Cluster, peer_cluster
-from spark_peers import HOST, MASTER, FakeApp, FakeSubmitter, FakeWorker
+from support.daemons.gateway_harness import submission
+from support.daemons.master_harness import until
+from support.daemons.peer_harness import Cluster, peer_cluster
+from support.daemons.spark_peers import HOST, MASTER, FakeApp, FakeSubmitter, FakeWorker
 
 from sparkd.core import backoff as trust
 from sparkd.rpc.spark import messages as m

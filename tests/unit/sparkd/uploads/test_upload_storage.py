@@ -14,9 +14,9 @@ from unittest.mock import Mock
 
 import aiohttp
 import pytest
-from async_polling import until
-from counted_steps import steps
-from http_fakes import ME, WORKER, FakeMaster, master_settings
+from support.daemons.async_polling import until
+from support.daemons.counted_steps import steps
+from support.daemons.http_fakes import ME, WORKER, FakeMaster, master_settings
 
 from sparkd.client import Client, ClientError, Uploads
 from sparkd.commands.submit import command as submit_command

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from sparkd.util import tasks
 

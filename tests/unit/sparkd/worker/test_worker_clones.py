@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, Separate, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, Separate, ref, settings, shell, until, working
 
 from sparkd.processes import identity, shim
 from sparkd.processes.control_dir import find_worker_directories

@@ -6,8 +6,8 @@ import os
 import time
 
 import pytest
-from polling import is_running
-from worker_harness import Master, command, ref, settings, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, until, working
+from support.polling import is_running
 
 from sparkd.core.features import DISCONNECT_TIMEOUTS
 from sparkd.core.values import Epoch

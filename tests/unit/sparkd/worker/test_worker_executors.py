@@ -6,8 +6,8 @@ import asyncio
 import json
 from pathlib import Path
 
-import spark_homes
-from worker_harness import Master, settings, until, working
+from support.daemons import spark_homes
+from support.daemons.worker_harness import Master, settings, until, working
 
 from sparkd.core.values import ApplicationDescription, ProcessRef
 from sparkd.processes.control_dir import find_worker_directories

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, ref, settings, shell, until, working
 
 from sparkd.core.values import Epoch
 from sparkd.processes.control_dir import find_worker_directories

@@ -10,8 +10,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-import spark_homes
-from worker_harness import Master, command, settings, until, working
+from support.daemons import spark_homes
+from support.daemons.worker_harness import Master, command, settings, until, working
 
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes import host_health

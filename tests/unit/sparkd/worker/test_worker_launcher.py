@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, command, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport
 from sparkd.processes import host_health, restart_policy, sampling

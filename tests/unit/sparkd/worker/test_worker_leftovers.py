@@ -3,7 +3,7 @@
 import asyncio
 from pathlib import Path
 
-from worker_harness import Master, settings, shell, until, working
+from support.daemons.worker_harness import Master, settings, shell, until, working
 
 from sparkd.commands.reset import reset_worker
 from sparkd.core.values import ProcessRef

@@ -6,8 +6,8 @@ import socket
 from pathlib import Path
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
-from worker_harness import Master, command, settings, shell, until, working
+from support.daemons.core_harness import CoreHarness, a_driver, an_app
+from support.daemons.worker_harness import Master, command, settings, shell, until, working
 
 from sparkd.core import codec, events
 from sparkd.core.entities import Worker

@@ -10,11 +10,11 @@ import socket
 from pathlib import Path
 from unittest.mock import ANY
 
-import live_files
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from worker_harness import Master, command, ref, settings, shell, until, working
+from support import live_files
+from support.daemons.worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.commands.reset import reset_worker
 from sparkd.coordination.api import MasterAddress

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, command, settings, shell, until, working
+from support.daemons.worker_harness import Master, command, settings, shell, until, working
 
 from sparkd.core.values import Notices
 from sparkd.processes import job_files, notices, sampling

@@ -7,8 +7,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from fake_launcher import serving
-from worker_harness import Master, settings, shell, working
+from support.daemons.fake_launcher import serving
+from support.daemons.worker_harness import Master, settings, shell, working
 
 from sparkd.processes import launcher_client, prefork, shim
 from sparkd.processes.disk import job_dirs

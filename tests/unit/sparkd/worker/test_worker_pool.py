@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import NoReturn
 
 import pytest
-from polling import is_running
-from worker_harness import Master, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, ref, settings, shell, until, working
+from support.polling import is_running
 
 from sparkd.processes import orphan_scan as living_shims
 from sparkd.processes import pool, shim, supervise

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, command, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.processes import supervise
 

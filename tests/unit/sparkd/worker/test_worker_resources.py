@@ -7,8 +7,8 @@ import json
 from pathlib import Path
 
 import pytest
-import spark_homes
-from worker_harness import Master, command, ref, settings, shell, until, working
+from support.daemons import spark_homes
+from support.daemons.worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.config.loader import load_worker_settings
 from sparkd.core.values import DriverDescription, ProcessRef

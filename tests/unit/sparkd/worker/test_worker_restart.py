@@ -11,8 +11,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from polling import is_running
-from worker_harness import Master, Separate, command, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, Separate, command, ref, settings, shell, until, working
+from support.polling import is_running
 
 from sparkd.core import codec
 from sparkd.core.values import DriverDescription, ProcessReport

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, settings, shell, until, working
+from support.daemons.worker_harness import Master, settings, shell, until, working
 
 from sparkd.processes import job_files, prefork, result_sync
 from sparkd.processes.disk import job_dirs, staged_files

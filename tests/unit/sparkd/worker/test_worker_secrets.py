@@ -2,7 +2,7 @@
 
 import sys
 
-from worker_harness import SECRET, Master, settings, until, working
+from support.daemons.worker_harness import SECRET, Master, settings, until, working
 
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.config.supplied_secrets import fingerprint_secret

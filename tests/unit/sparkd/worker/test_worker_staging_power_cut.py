@@ -6,7 +6,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, command, settings, until, working
+from support.daemons.worker_harness import Master, command, settings, until, working
 
 from sparkd.core.values import Upload
 from sparkd.processes import result_sync

@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, command, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.processes.disk import temporary
 from sparkd.processes.files import Layout

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from polling import is_running
-from worker_harness import Master, ref, settings, shell, until, working
+from support.daemons.worker_harness import Master, ref, settings, shell, until, working
+from support.polling import is_running
 
 from sparkd.core.values import Epoch, ProcessReport
 from sparkd.processes.active_process import ActiveProcess

@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from worker_harness import Master, command, ref, settings, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, until, working
 
 from sparkd.core.values import ProcessRef, ProcessReport, Usage
 from sparkd.processes import process_trees, sampling

@@ -4,7 +4,7 @@ import platform
 import sys
 
 import pytest
-from worker_harness import Master, ref, settings, working
+from support.daemons.worker_harness import Master, ref, settings, working
 
 from sparkd.config.values import parse_absolute_paths
 from sparkd.core.entities import OWN, Driver

@@ -6,8 +6,8 @@ import asyncio
 from pathlib import Path
 
 import aiohttp
-from polling import DEADLINE_S
-from worker_harness import Master, settings, shell, until, working
+from support.daemons.worker_harness import Master, settings, shell, until, working
+from support.polling import DEADLINE_S
 
 from sparkd.core.values import Epoch
 from sparkd.http.saved_logs import TAIL_BYTES

@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-import missing_pidfd
 import pytest
-from worker_harness import Master, ref, settings, shell, until, working
+from support import missing_pidfd
+from support.daemons.worker_harness import Master, ref, settings, shell, until, working
 
 from sparkd.processes import control_repair
 

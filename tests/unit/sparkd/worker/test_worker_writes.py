@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from worker_harness import Master, command, ref, settings, until, working
+from support.daemons.worker_harness import Master, command, ref, settings, until, working
 
 from sparkd.core.features import WRITE_RECORDS
 from sparkd.core.values import DriverDescription, Epoch, StoredWrites, Writes

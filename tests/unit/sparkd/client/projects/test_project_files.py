@@ -4,8 +4,8 @@ import os
 import random
 
 import pytest
-from project_jobs import run, tree
-from random_budget import scale_to_budget
+from support.daemons.project_jobs import run, tree
+from support.random_budget import scale_to_budget
 
 from sparkd.client.projects.errors import BuildError
 from sparkd.client.projects.files import select_files

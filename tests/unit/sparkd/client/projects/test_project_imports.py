@@ -5,10 +5,10 @@ import random
 
 import pytest
 from packaging.version import Version
-from project_jobs import BUILT, PROJECT, REQUIREMENTS, UV, pyproject, run, tree
-from project_jobs import laptop as laptop
-from project_jobs import online as online
-from random_budget import scale_to_budget
+from support.daemons.project_jobs import BUILT, PROJECT, REQUIREMENTS, UV, pyproject, run, tree
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.random_budget import scale_to_budget
 
 from sparkd.client.projects import stdlib
 

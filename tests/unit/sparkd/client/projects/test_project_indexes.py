@@ -8,12 +8,12 @@ import ssl
 import sys
 
 import pytest
-from project_jobs import REQUIREMENTS, UV, pyproject, run, serving, tree
-from project_jobs import laptop as laptop
-from project_jobs import online as online
-from random_budget import scale_to_budget
-from secure_web import SecureWeb
-from wheels import wheel
+from support.daemons.project_jobs import REQUIREMENTS, UV, pyproject, run, serving, tree
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.daemons.secure_web import SecureWeb
+from support.daemons.wheels import wheel
+from support.random_budget import scale_to_budget
 
 from sparkd.client import ClientError
 from sparkd.client.projects import requirements_file

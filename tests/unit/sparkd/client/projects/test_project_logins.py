@@ -8,10 +8,10 @@ import subprocess
 from urllib.parse import urlsplit
 
 import pytest
-from project import require_controller_python
-from project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, UV, IndexHandler, pyproject, run, serving
-from project_jobs import laptop as laptop
-from project_jobs import online as online
+from support.daemons.project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, UV, IndexHandler, pyproject, run, serving
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.project import require_controller_python
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
 from sparkd.client import ClientError

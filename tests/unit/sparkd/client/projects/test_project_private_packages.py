@@ -5,10 +5,10 @@ import json
 import shutil
 
 import pytest
-from project import require_controller_python
-from project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, pyproject
-from project_jobs import laptop as laptop
-from project_jobs import online as online
+from support.daemons.project_jobs import BUILT, MAIN, MINOR, REQUIREMENTS, pyproject
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.project import require_controller_python
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
 from sparkd.client import ClientError

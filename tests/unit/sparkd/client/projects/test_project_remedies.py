@@ -6,10 +6,10 @@ import sys
 from pathlib import Path
 
 import pytest
-from project_jobs import BUILT, MINOR, PROJECT, UV, pyproject, run, tree
-from project_jobs import laptop as laptop
-from project_jobs import online as online
-from wheels import wheel
+from support.daemons.project_jobs import BUILT, MINOR, PROJECT, UV, pyproject, run, tree
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.daemons.wheels import wheel
 
 from sparkd.client import ClientError
 from sparkd.commands.common import UsageError

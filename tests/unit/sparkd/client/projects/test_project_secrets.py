@@ -3,10 +3,10 @@
 import os
 
 import pytest
-from project_jobs import BUILT, PROJECT, REQUIREMENTS, pyproject, run, tree
-from project_jobs import laptop as laptop
-from project_jobs import online as online
-from wheels import wheel
+from support.daemons.project_jobs import BUILT, PROJECT, REQUIREMENTS, pyproject, run, tree
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.daemons.wheels import wheel
 
 from sparkd.client import ClientError, Uploads, connect
 from sparkd.commands import common

@@ -8,12 +8,12 @@ import sys
 from pathlib import Path
 
 import pytest
-from project import require_controller_python
-from project_jobs import BUILT, MAIN, MINOR, PATCH, PROJECT, REQUIREMENTS, UV, pyproject, run, serving, tree
-from project_jobs import laptop as laptop
-from project_jobs import online as online
-from secure_web import SecureWeb
-from wheels import wheel
+from support.daemons.project_jobs import BUILT, MAIN, MINOR, PATCH, PROJECT, REQUIREMENTS, UV, pyproject, run, serving, tree
+from support.daemons.project_jobs import laptop as laptop
+from support.daemons.project_jobs import online as online
+from support.daemons.secure_web import SecureWeb
+from support.daemons.wheels import wheel
+from support.project import require_controller_python
 
 from sparkd import cli
 from sparkd.client import ClientError

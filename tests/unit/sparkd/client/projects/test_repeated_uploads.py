@@ -3,7 +3,7 @@
 import io
 
 import pytest
-from project_jobs import tree
+from support.daemons.project_jobs import tree
 
 from sparkd.client.projects.files import select_files
 from sparkd.client.projects.packing import write_reproducible_zip

@@ -4,7 +4,7 @@ import json
 import textwrap
 
 import pytest
-from project_jobs import run, tree
+from support.daemons.project_jobs import run, tree
 
 from sparkd.client.projects.files import report_omitted_files, select_files
 

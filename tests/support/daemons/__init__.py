@@ -1,0 +1,1 @@
+"""Harnesses and fakes for the daemons."""

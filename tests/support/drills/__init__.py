@@ -1,0 +1,1 @@
+"""Recordings, reports and fake servers for the tests of the drills."""
