@@ -1,7 +1,5 @@
 """Write a fake deployment's secrets, and run the playbook for client bundles."""
 
-from __future__ import annotations
-
 import json
 import sys
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """A fake cluster whose systemctl and health checks a test controls."""
 
-from __future__ import annotations
-
 import json
 import os
 import socketserver

@@ -1,7 +1,5 @@
 """A download server that requires a login, and a search for its leaked password."""
 
-from __future__ import annotations
-
 import base64
 import http.server
 import threading

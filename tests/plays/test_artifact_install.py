@@ -1,7 +1,5 @@
 """Archives reach a host from its cache, from a mirror or by upload, and are always verified."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import http.server

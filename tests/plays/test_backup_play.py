@@ -1,7 +1,5 @@
 """backup.yml and restore.yml --check with the real `sparkd records`, on a recovery directory of this machine."""
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The role `certificates` on local hosts whose files are in separate directories."""
 
-from __future__ import annotations
-
 import json
 import os
 import socketserver

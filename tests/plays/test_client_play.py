@@ -1,7 +1,5 @@
 """client.yml with a master whose files are in a directory of this machine."""
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

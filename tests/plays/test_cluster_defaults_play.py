@@ -1,7 +1,5 @@
 """Evaluates the roles' real defaults with Ansible, for the README's inventory. No host is contacted."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

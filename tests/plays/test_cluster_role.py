@@ -1,7 +1,5 @@
 """The role cluster costs no task, unless an address depends on facts."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

@@ -1,7 +1,5 @@
 """The action connect_server writes a server's files into a directory of this machine."""
 
-from __future__ import annotations
-
 import getpass
 import grp
 import json

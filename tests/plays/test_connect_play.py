@@ -1,7 +1,5 @@
 """connect.yml writes a configuration that HAProxy accepts, and client.yml adds what a Connect client needs."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """ansible_become in the inventory never applies to the controller."""
 
-from __future__ import annotations
-
 import json
 import tarfile
 from collections.abc import Iterator, Mapping

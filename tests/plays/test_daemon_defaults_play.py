@@ -1,7 +1,5 @@
 """site.yml prints the restart command when a key that Apache's running daemons read has changed."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Each item of a loop reaches its delegated host, even after an item for a host with a local connection."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Downloads against a real HTTP server, and the two modules as Ansible runs them."""
 
-from __future__ import annotations
-
 import hashlib
 import http.server
 import io

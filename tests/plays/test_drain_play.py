@@ -1,7 +1,5 @@
 """Runs playbooks/drain.yml against a stub `sparkd` that simulates one worker."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import sys

@@ -3,8 +3,6 @@
 Modules that would change a host are replaced by stubs that record their calls. The tests use no JVM, ssh or systemd.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

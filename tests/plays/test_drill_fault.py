@@ -1,7 +1,5 @@
 """Tests the drill_fault module with a stub systemd, and with real detached processes that outlive their caller."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """If restarting ZooKeeper could lose drivers, a real run fails, and check mode warns and continues."""
 
-from __future__ import annotations
-
 import json
 import sys
 import threading

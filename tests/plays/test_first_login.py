@@ -3,8 +3,6 @@
 This file does not belong in tests/integration. A container adds a network interface, which makes Chromium abort its requests.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import resource

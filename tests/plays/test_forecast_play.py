@@ -1,7 +1,5 @@
 """In check mode, a pending change to a file is reported as a restart of the services that read the file."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

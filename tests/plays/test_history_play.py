@@ -1,7 +1,5 @@
 """Event logs go to a shared directory. They are disabled on hosts that do not mount it, so that applications still start."""
 
-from __future__ import annotations
-
 import getpass
 import grp
 import json

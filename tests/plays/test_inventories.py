@@ -1,7 +1,5 @@
 """Checks the shipped inventories: their groups, their computed values, and that they set only variables that a role defines."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import os

@@ -1,7 +1,5 @@
 """The lab's package installation, simulated by the real apt-get with a private package database and a local repository."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A handover of Apache's masters requires the leader to hold the first latch and a standby a later one. The latchkeepers are stubs."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cluster lock with concurrent ansible-playbook processes. Each lock host is a file in a temporary directory."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """monitoring.yml writes the Prometheus configuration, and can add several clusters to one directory."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Only the masters get the file of spark_notification_urls, and Ansible's output has no URL."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

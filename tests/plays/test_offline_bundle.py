@@ -1,7 +1,5 @@
 """Offline bundles and mirrors with a login, against real HTTP servers. The Python packages come from pip's configured index."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """A boolean option has the same meaning in every source. The tests read the message of an unconfirmed destroy.yml, and contact no host."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

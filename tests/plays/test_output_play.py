@@ -1,7 +1,5 @@
 """The output of the callback concise."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Runs site.yml with invalid inventories. It must report all problems together and change no host."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

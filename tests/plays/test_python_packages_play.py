@@ -1,7 +1,5 @@
 """The life cycle of spark_python_packages on hosts that are directories of this machine, with a private index on loopback."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

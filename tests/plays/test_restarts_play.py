@@ -1,7 +1,5 @@
 """Before site.yml changes the configuration of Apache's workers, it lists the applications that would lose executors."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Rolling restarts as Ansible runs them, on local hosts with a stub systemctl and stub ZooKeeper servers on the loopback interface."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

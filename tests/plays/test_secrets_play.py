@@ -1,7 +1,5 @@
 """Masters and workers share sparkd's secrets, and a replaced REST key stays valid during the overlap period."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

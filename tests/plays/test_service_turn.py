@@ -1,7 +1,5 @@
 """Tests the service_turn module with a stub systemctl that records its calls, and a stub of the master's web UI."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """The role ssh_trust keeps the keys of hosts with jobs off the other hosts. Each host is a home directory on this machine."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import re

@@ -1,7 +1,5 @@
 """The playbooks that copy credentials to the controller skip a first master that missed a rotation."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -1,7 +1,5 @@
 """Runs status.yml with unreachable hosts."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

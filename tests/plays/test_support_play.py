@@ -1,7 +1,5 @@
 """support.yml with a stopped host on this machine, an empty host, a host without Python and an unreachable host."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

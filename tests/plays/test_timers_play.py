@@ -1,7 +1,5 @@
 """Installs and removes a master's timers in a temporary directory, with a stub for systemctl, and runs the units' commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

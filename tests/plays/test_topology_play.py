@@ -1,7 +1,5 @@
 """The shared topology and the first login, in plays that contact no host."""
 
-from __future__ import annotations
-
 import json
 import socket
 from base64 import b64encode

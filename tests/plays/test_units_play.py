@@ -1,7 +1,5 @@
 """The units, the configuration files and the guards of destructive tasks, rendered by Ansible from the roles' variables."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

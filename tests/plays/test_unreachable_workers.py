@@ -1,7 +1,5 @@
 """A run skips a few unreachable plain workers, and stops for any other unreachable host."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Unquoted and encrypted values, from real inventories and through Ansible's own parsers."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """The role verify gives each host the marker file of another host to find, and only hosts that share the warehouse can find it."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

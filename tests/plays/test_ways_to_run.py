@@ -1,7 +1,5 @@
 """Empty and shared inventories, options of ansible-playbook, and the amount of output."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The role `wordcount` uploads its files into a directory that submitted code can change."""
 
-from __future__ import annotations
-
 import grp
 import json
 import os

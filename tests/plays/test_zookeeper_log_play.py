@@ -1,7 +1,5 @@
 """The role's tasks for a move of ZooKeeper's transaction logs, in a temporary directory and with a stub for systemctl."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A replacement for ssh that makes every host unreachable without using the network."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -1,7 +1,5 @@
 """A test action that saves the files of spark_configuration as JSON on the controller instead of writing them to the host."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

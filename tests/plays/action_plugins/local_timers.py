@@ -1,7 +1,5 @@
 """A test action that runs master_timers without root, and with the units in a temporary directory."""
 
-from __future__ import annotations
-
 import grp
 import os
 import pwd

@@ -1,7 +1,5 @@
 """The report of restore.yml names an account that can see the restored drivers."""
 
-from __future__ import annotations
-
 import jinja2
 import pytest
 import yaml

@@ -1,7 +1,5 @@
 """Tests of the selection of CAs, and of issuing, renewing and validating certificates."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import ssl

@@ -1,7 +1,5 @@
 """Every TLS client accepts a CA from plain `openssl req -x509`, although Python 3.13's default context rejects it."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Spark Connect servers: their properties, preflight, status, and the watchdog's decision."""
 
-from __future__ import annotations
-
 import re
 import socket
 import threading

@@ -1,7 +1,5 @@
 """Tests of file collection: size limits, name validation and truncation reports."""
 
-from __future__ import annotations
-
 import base64
 import io
 import os

@@ -1,7 +1,5 @@
 """Drill commands run on hosts whose Python or kernel has no memfd_create."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

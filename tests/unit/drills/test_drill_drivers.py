@@ -1,7 +1,5 @@
 """Tests of driver submission to the Apache masters and to sparkd."""
 
-from __future__ import annotations
-
 import argparse
 import base64
 import hashlib

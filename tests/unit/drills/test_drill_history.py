@@ -1,7 +1,5 @@
 """Tests of parsing the observer's and the application's records, and of deriving leader terms from them."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Plans, thresholds and checks of the drills that take down a worker's host."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

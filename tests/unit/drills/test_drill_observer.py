@@ -1,7 +1,5 @@
 """Tests of observer.py, which polls the masters and ZooKeeper servers."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

@@ -1,7 +1,5 @@
 """Tests that every drill has a playbook with the same name, and that all.yml imports it with the right tags."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of shell.py and load.py that run without Spark."""
 
-from __future__ import annotations
-
 import importlib.util
 import signal
 import sys

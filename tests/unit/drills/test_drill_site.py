@@ -1,7 +1,5 @@
 """Tests that a nested run of site.yml inherits the drill's command-line options."""
 
-from __future__ import annotations
-
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills.steps.calls import nested_playbook_command
 
 

@@ -1,7 +1,5 @@
 """Tests of drill_states.py, which records driver states."""
 
-from __future__ import annotations
-
 import json
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer

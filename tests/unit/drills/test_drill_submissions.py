@@ -1,7 +1,5 @@
 """Tests of the checks that compare acknowledged submissions with their runs and reported states."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The drill programs on a secure cluster."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import pwd

@@ -1,7 +1,5 @@
 """Surveys of hosts, and a provisioner for a simulated host."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

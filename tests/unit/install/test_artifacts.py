@@ -1,7 +1,5 @@
 """Checksum parsing in all of Apache's formats, and the download cache's lock and checksum records."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import threading

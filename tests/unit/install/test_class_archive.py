@@ -1,7 +1,5 @@
 """The build and the selection of the class data archive, with scripts in place of Java and Spark."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import os

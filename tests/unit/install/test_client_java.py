@@ -1,7 +1,5 @@
 """A client bundle's env.sh warns about a Java that cannot load sparkd-writes.jar."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import subprocess

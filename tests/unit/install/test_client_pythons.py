@@ -1,7 +1,5 @@
 """A client bundle selects the workers' Python that matches the client's."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

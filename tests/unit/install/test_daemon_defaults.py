@@ -1,7 +1,5 @@
 """A change to spark_defaults affects only the daemons that read the key."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install.settings.daemon_defaults import settings_digest_files

@@ -1,7 +1,5 @@
 """Content reaches the disk before the marker file or the name that makes a later run skip its installation."""
 
-from __future__ import annotations
-
 import errno
 import os
 import pwd

@@ -1,7 +1,5 @@
 """Directories, files and links in one call."""
 
-from __future__ import annotations
-
 import grp
 import os
 import pwd

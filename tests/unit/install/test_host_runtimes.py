@@ -1,7 +1,5 @@
 """The sources of a host's Python and Java, and the preflight rules for its operating system."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import sys

@@ -1,7 +1,5 @@
 """Which installed versions are removed, and which are kept because a process uses them."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

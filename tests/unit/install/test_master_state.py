@@ -1,7 +1,5 @@
 """A master's state changes its directory and its owner when cluster_secure changes."""
 
-from __future__ import annotations
-
 import grp
 import json
 import os

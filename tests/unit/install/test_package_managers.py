@@ -1,7 +1,5 @@
 """The commands for apt-get, dnf and zypper, and the interpretation of their output."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

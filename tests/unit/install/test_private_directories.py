@@ -1,7 +1,5 @@
 """The directories with job output on a secure cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

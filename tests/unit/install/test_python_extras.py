@@ -1,7 +1,5 @@
 """The entries of python_extra_versions, the retention of removed versions, and the repair of a moved Python."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Users' text keeps its meaning in systemd units, Java properties files and sudoers files."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Only the first master marks an empty recovery directory, and a master's unit does not start without the marker file."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import shlex

@@ -1,7 +1,5 @@
 """The registration retries in an Apache worker's unit."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Blank and missing scratch disks."""
 
-from __future__ import annotations
-
 import json
 import os
 import pwd

@@ -1,7 +1,5 @@
 """Which settings are secrets."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The logins, tokens, accounts and port ranges of a secure cluster."""
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

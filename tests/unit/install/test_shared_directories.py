@@ -1,7 +1,5 @@
 """The installer's steps for directories on which root has no privileges, as on NFS with root_squash."""
 
-from __future__ import annotations
-
 import grp
 import json
 import os

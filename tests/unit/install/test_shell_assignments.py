@@ -1,7 +1,5 @@
 """Units and preflight read spark_environment_lines as Bash does."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

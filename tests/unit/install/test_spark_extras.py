@@ -1,7 +1,5 @@
 """Tests of extra jars, configuration files and loggers, and of the copies without secrets."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import subprocess

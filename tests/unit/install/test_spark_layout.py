@@ -1,7 +1,5 @@
 """PyPI's package and Apache's tarball are repacked into the same SPARK_HOME."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import tarfile

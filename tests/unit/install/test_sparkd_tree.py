@@ -1,7 +1,5 @@
 """sparkd's archives: the lock file, reproducibility, and an entry point that imports only from its own directory."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import subprocess

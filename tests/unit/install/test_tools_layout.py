@@ -1,7 +1,5 @@
 """The tools archive is reproducible, and its entry point imports only from its own directory."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The sandbox and the mount dependencies of a unit follow the configured paths."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The registry, secrets, accounts and private files of separate users, and the rules for changing them."""
 
-from __future__ import annotations
-
 import base64
 import grp
 import json

@@ -1,7 +1,5 @@
 """The lock protocol with its real shell commands. Each lock host is a file in a temporary directory."""
 
-from __future__ import annotations
-
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 

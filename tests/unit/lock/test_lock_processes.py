@@ -1,7 +1,5 @@
 """The lock's processes on the controller."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The lock's decisions, as tables."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the detection, backup and preservation of foreign software, on a host that is simulated in a directory."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import subprocess

@@ -1,7 +1,5 @@
 """Tests that commands in messages can be run as shown: by path in a checkout, and by full name from an installed collection."""
 
-from __future__ import annotations
-
 import pytest
 from ansible import context
 from ansible.module_utils.common.collections import ImmutableDict

@@ -3,8 +3,6 @@
 A test must be harmless even if its guard is broken. Keep every path and link target inside tmp_path, and fake systemctl and podman.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

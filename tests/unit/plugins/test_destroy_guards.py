@@ -1,7 +1,5 @@
 """Each guard of destroy_paths prevents a deletion. All paths, link targets and fake system directories are inside tmp_path."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the paths that destroy_paths removes and the paths that it must keep."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import Mock
 

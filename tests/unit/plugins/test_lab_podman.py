@@ -1,7 +1,5 @@
 """The decisions of the lab modules about containers and conflicting networks."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every module and filter has documentation that ansible-doc can parse."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import inspect

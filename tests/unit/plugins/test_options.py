@@ -1,7 +1,5 @@
 """Switches and numbers mean what was typed: as YAML, as text from `-e key=false`, from an inventory in INI format."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Generated sections of documentation pages."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.page_block import END, replace_section, section_start_marker

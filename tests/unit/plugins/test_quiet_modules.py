@@ -1,7 +1,5 @@
 """Modules whose arguments contain secrets must not write them to the host's journal."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Which secrets a cluster has: its own, an inventory's, or new ones; and what the module reads on a host."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Installation of the first key with a password, tested against an in-process ssh server."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

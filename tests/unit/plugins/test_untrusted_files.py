@@ -1,7 +1,5 @@
 """Root reads and removes paths in directories that a job can change."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """The switch to separate users removes or rejects what earlier jobs have left behind. No test sends a real signal."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import signal

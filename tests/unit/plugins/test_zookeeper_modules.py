@@ -1,7 +1,5 @@
 """What zookeeper_state reads from a host's files, and what zookeeper_set_aside moves."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

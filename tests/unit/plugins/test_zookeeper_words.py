@@ -1,7 +1,5 @@
 """The checks of an external ZooKeeper ensemble."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import threading

@@ -1,7 +1,5 @@
 """The default Spark properties, and preflight's rules for inventories and clusters of earlier releases."""
 
-from __future__ import annotations
-
 import pytest
 from support.inventories import DEFAULT_FEATURES, inventory, one
 from support.preflight_samples import sample_facts

@@ -1,7 +1,5 @@
 """Preflight checks the controller's libraries and directories."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The decisions and the preflight checks that deploy the launcher."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """The selection of addresses behind NAT, and the deployed order of the hosts."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

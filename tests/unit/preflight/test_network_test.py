@@ -1,7 +1,5 @@
 """The plan, the probes and the report of the network test."""
 
-from __future__ import annotations
-
 import re
 import socket
 import subprocess

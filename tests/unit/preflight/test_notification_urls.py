@@ -1,7 +1,5 @@
 """Tests the validation and secrecy of spark_notification_urls."""
 
-from __future__ import annotations
-
 import pytest
 from support.inventories import inventory, one
 

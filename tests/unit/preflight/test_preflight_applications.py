@@ -1,7 +1,5 @@
 """Which applications a Spark version change affects, and which fix preflight suggests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import jinja2

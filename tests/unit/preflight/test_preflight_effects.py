@@ -1,7 +1,5 @@
 """Preflight reports settings that have no effect or that stop applications, and accepts ordinary ones."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The history server needs one event log directory that all Spark hosts can access."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Evaluation of the hosts' measurements, with a fix for each problem."""
 
-from __future__ import annotations
-
 import copy
 import os
 import socket

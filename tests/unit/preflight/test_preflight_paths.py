@@ -1,7 +1,5 @@
 """Preflight rejects paths and other text that a service cannot use."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

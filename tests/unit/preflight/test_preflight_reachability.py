@@ -1,7 +1,5 @@
 """Which unreachable hosts a run may skip."""
 
-from __future__ import annotations
-
 import pytest
 from support.preflight_samples import sample_facts, sample_need
 

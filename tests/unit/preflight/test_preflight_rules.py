@@ -1,7 +1,5 @@
 """Each invalid inventory yields exactly one problem, whose text includes the variable, the value and the fix."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Preflight accepts ordinary secure inventories, and rejects settings that would break or weaken a secure cluster."""
 
-from __future__ import annotations
-
 import secrets
 from typing import Any
 

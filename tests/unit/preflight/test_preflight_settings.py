@@ -1,7 +1,5 @@
 """Preflight rejects the Spark settings that the daemons would reject or silently ignore."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Preflight in a large inventory that also contains other systems."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Preflight reports the variables that a software source requires or ignores."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Hosts share the result of a template only if all its inputs are the same."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

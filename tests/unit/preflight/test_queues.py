@@ -1,7 +1,5 @@
 """spark_queues: its validation in preflight, and its way through the master's options into the scheduling policy."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The uses of preflight's structures that mypy cannot check: Jinja expressions, optional keys, and producers in other packages."""
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 import re

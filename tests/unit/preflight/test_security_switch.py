@@ -1,7 +1,5 @@
 """When a run stops the whole cluster to change its security settings, and when preflight rejects that."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

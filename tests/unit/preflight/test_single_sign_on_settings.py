@@ -1,7 +1,5 @@
 """The variables spark_oidc_* pass preflight, and reach a master's settings."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which masters get timers, and the validation and secrecy of the heartbeat URL."""
 
-from __future__ import annotations
-
 import pytest
 from support.inventories import inventory, one
 

@@ -1,7 +1,5 @@
 """spark_warehouse_dir: its property, its preflight rules and the units' sandbox."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

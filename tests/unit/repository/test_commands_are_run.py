@@ -1,7 +1,5 @@
 """Tests that Molecule runs every playbook in the command table of docs/operations.md with each daemon implementation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

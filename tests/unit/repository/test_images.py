@@ -1,7 +1,5 @@
 """Check that the manual's images are neither blank nor large, and that its diagrams match the code."""
 
-from __future__ import annotations
-
 import re
 import struct
 import zlib

@@ -1,7 +1,5 @@
 """Tests that every variable that a role, playbook or template reads is defined. Ansible would detect that only at run time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """Tests of the history server's commands. They use systemd if the unit exists, and spark-daemon.sh otherwise."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Neither the controller's settings nor a host's automation restart the services."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 

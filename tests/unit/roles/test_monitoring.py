@@ -1,7 +1,5 @@
 """Tests of the alerting rules in examples/monitoring and of the Prometheus scrape targets."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

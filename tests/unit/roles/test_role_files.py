@@ -1,7 +1,5 @@
 """The tables of host files in the role READMEs agree with the code."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

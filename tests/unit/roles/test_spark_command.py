@@ -1,7 +1,5 @@
 """Tests of the commands that a Spark package may lack. Each behaves like Apache's script or explains how to install the missing files."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The commands and units work with the oldest supported systemd. The lists are from the manual and the source of systemd 239."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

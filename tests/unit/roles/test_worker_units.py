@@ -1,7 +1,5 @@
 """Tests that the sandboxes of the units that run jobs allow what jobs need."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of scripts/drill-table, and that the pages about drills match the catalogue."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

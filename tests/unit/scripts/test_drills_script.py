@@ -1,7 +1,5 @@
 """Tests of scripts/drills: selecting drills, creating each deployment once, and reporting the results."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

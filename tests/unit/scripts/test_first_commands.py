@@ -1,7 +1,5 @@
 """Run `make cluster`, `make test` and `make demo` on simulated machines, whose PATH has only basic tools and fake programs."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import pty

@@ -1,7 +1,5 @@
 """The generated files are up to date, and mistakes in the declaration of a variable are reported."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from pathlib import Path

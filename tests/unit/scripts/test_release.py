@@ -1,7 +1,5 @@
 """Tests of the version number and of the repository URL that scripts/release publishes."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tomllib

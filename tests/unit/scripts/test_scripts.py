@@ -1,7 +1,5 @@
 """Tests of the helper scripts, and of the stages that `make test` and .ci/run execute."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Messages about the executors and drivers that remain on a draining worker."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import MagicMock
 

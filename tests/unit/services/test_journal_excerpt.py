@@ -1,7 +1,5 @@
 """The journal lines that an error quotes when a unit does not start."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The work that a migration would lose, and the measured time without a leader."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

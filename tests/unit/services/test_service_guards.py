@@ -1,7 +1,5 @@
 """The checks of a rolling restart, from the responses of the cluster's members to the module's result. No test opens a connection."""
 
-from __future__ import annotations
-
 import json
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """The order of service operations, and the rules that protect the quorum and the last master."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

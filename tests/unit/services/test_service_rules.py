@@ -1,7 +1,5 @@
 """The action that a unit needs, given its state and the checksums of its configuration."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (

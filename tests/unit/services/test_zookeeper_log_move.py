@@ -1,7 +1,5 @@
 """The move of ZooKeeper's transaction logs, with interruptions and unsafe directories."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

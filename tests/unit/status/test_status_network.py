@@ -1,7 +1,5 @@
 """Status evaluates name resolution, listening addresses, verification results and Python versions."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from typing import Any

@@ -1,7 +1,5 @@
 """The status report of a secure cluster: URLs, the login, certificate expiry and unprotected services."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import socket

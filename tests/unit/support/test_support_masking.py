@@ -1,7 +1,5 @@
 """Secrets in the texts of a support archive."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import MAX_LINE_LENGTH, Masker, find_secrets_in_file

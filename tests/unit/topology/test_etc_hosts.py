@@ -1,7 +1,5 @@
 """The block in /etc/hosts, and the loopback line that would shadow it."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """The managed block in files that also contain the user's lines."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """Home directories that root cannot enter, or that several hosts share."""
 
-from __future__ import annotations
-
 import errno
 import os
 import pwd

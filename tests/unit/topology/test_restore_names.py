@@ -1,7 +1,5 @@
 """The cluster's names survive what cloud-init does to /etc/hosts at each boot."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable

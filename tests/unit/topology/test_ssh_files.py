@@ -1,7 +1,5 @@
 """The managed blocks of the ssh trust files, the interpretation of ssh's errors, and the peer list."""
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import replace
 from pathlib import Path

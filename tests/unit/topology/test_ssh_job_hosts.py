@@ -1,7 +1,5 @@
 """A host that runs no jobs accepts no ssh key that jobs can read."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import ssh_peers_json

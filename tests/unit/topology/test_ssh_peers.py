@@ -1,7 +1,5 @@
 """The ssh modules work in a home directory whose owner may create symlinks there."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import stat

@@ -1,7 +1,5 @@
 """The Spark user's ssh key is restricted to its host's addresses, and can be rotated or removed."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The filters that compute the topology, and the selection of ssh logins."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """host_verify with real shells and a miniature Spark. The current user stands in for both accounts."""
 
-from __future__ import annotations
-
 import os
 import sys
 from dataclasses import replace

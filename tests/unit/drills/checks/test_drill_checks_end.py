@@ -1,7 +1,5 @@
 """Tests of the word count, recovery directory and cleanup checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

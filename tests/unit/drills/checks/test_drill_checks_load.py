@@ -1,7 +1,5 @@
 """Tests of the checks for jobs, spark-shells, executors, workers and resource usage."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of the checks that daemons returned and that the fault took effect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

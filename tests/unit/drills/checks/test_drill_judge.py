@@ -1,7 +1,5 @@
 """Tests of the complete evaluation: checks, thresholds, allowances, medians and deliberately introduced defects."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

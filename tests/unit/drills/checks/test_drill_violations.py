@@ -1,7 +1,5 @@
 """Tests that the soak checker detects each violation and reports none for a clean history."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that a report from an earlier release can still be read and rendered, and that none of its checks was dropped."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from support.drills.drill_recordings import Drill

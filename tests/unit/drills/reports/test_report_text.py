@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 from support.drills import made_report as samples
 from support.drills.made_report import LATE, TWICE, check, made

@@ -1,7 +1,5 @@
 """Tests of scripts/drill-results, which updates the table in docs/performance.md from drill reports."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

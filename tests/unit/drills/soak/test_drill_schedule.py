@@ -1,7 +1,5 @@
 """Tests that a soak schedule depends only on the seed and contains only faults that the cluster supports."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import pairwise
 

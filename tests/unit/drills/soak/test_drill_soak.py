@@ -1,7 +1,5 @@
 """Tests of the timing and targeting of soak faults, and of the soak report."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of submitter.py, work.py and driver tracking against a fake Apache cluster."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess
