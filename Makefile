@@ -137,7 +137,7 @@ unit: tools-check
 	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) -m "not extra" \
 	  tests/unit tests/simulation --ignore $(workload_tests)
 
-# The hosts run the daemons on an older Python than that of .venv. A few tests import plugins, which need some version of ansible-core.
+# The hosts run the daemons on an older Python than that of .venv. A few tests import module_utils, which needs ansible-core.
 .PHONY: unit-oldest
 unit-oldest: tools-check
 	@python=$$(scripts/spark-homes --python) && uv venv --quiet --clear --seed --python "$$python" .cache/oldest-python
@@ -235,7 +235,7 @@ integration-extra: downloads $(integration_tools)
 	$(call integration_tests,not (core or gate or interop or slow))
 
 # These unit tests generate fewer cases in `make test`, as the simulations do.
-random_tests = $(sort $(shell grep -rlE '^from (hypothesis|random_budget)' tests/unit --include='test_*.py'))
+random_tests = $(sort $(shell grep -rlE '^from (hypothesis|support.random_budget)' tests/unit --include='test_*.py'))
 .PHONY: gate-tests
 gate-tests: downloads $(integration_tools) workloads unit-oldest
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5

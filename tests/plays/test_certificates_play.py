@@ -1,7 +1,5 @@
 """The role `certificates` on local hosts whose files are in separate directories."""
 
-from __future__ import annotations
-
 import json
 import os
 import socketserver
@@ -11,9 +9,9 @@ import threading
 from pathlib import Path
 
 import pytest
-from certificates import Authority
 from cryptography import x509
 from playing import run
+from support.certificates import Authority
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 

@@ -1,14 +1,12 @@
 """site.yml prints the restart command when a key that Apache's running daemons read has changed."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
-from preflight_samples import sample_facts
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 
 
 @pytest.mark.parametrize("has_digest", [True, False])

@@ -1,7 +1,5 @@
 """Downloads against a real HTTP server, and the two modules as Ansible runs them."""
 
-from __future__ import annotations
-
 import hashlib
 import http.server
 import io
@@ -17,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from project import as_ansible
+from support.project import as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 

@@ -1,7 +1,5 @@
 """Tests the drill_fault module with a stub systemd, and with real detached processes that outlive their caller."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal
@@ -13,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from polling import until
-from project import as_ansible
+from support.polling import until
+from support.project import as_ansible
 
 ROOT = Path(__file__).resolve().parents[2]
 MODULE = as_ansible("drill_fault")

@@ -1,7 +1,5 @@
 """Event logs go to a shared directory. They are disabled on hosts that do not mount it, so that applications still start."""
 
-from __future__ import annotations
-
 import getpass
 import grp
 import json
@@ -12,8 +10,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from inventories import SMALL_CLUSTER
 from playing import ROOT, RUNUSER, run
+from support.inventories import SMALL_CLUSTER
 
 
 @pytest.mark.gate

@@ -1,7 +1,5 @@
 """Checks the shipped inventories: their groups, their computed values, and that they set only variables that a role defines."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import os
@@ -14,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from project import ROOT, specified
+from support.project import ROOT, specified
 
 LABS = ("lab", "single", "shared")
 BIN = Path(sys.executable).parent

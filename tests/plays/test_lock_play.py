@@ -1,7 +1,5 @@
 """The cluster lock with concurrent ansible-playbook processes. Each lock host is a file in a temporary directory."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal
@@ -10,7 +8,7 @@ import sys
 
 import pytest
 from playing import ROOT
-from polling import until
+from support.polling import until
 
 PLAYBOOK = """
 - hosts: zookeeper:spark_masters:spark_workers

@@ -1,7 +1,5 @@
 """Masters and workers share sparkd's secrets, and a replaced REST key stays valid during the overlap period."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -11,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 from playing import run
-from preflight_samples import sample_facts
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.backup import file as backup_file
 from sparkd.coordination import backup, records

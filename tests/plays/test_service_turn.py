@@ -1,7 +1,5 @@
 """Tests the service_turn module with a stub systemctl that records its calls, and a stub of the master's web UI."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket
@@ -15,7 +13,7 @@ from typing import Any
 
 import pytest
 from fake_services import Cluster
-from project import as_ansible
+from support.project import as_ansible
 
 MODULE = as_ansible("service_turn")
 SYSTEMCTL = """#!/bin/sh

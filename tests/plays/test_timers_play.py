@@ -1,7 +1,5 @@
 """Installs and removes a master's timers in a temporary directory, with a stub for systemctl, and runs the units' commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex
@@ -12,8 +10,8 @@ from pathlib import Path
 
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
+from support.inventories import SMALL_CLUSTER
 
 from sparkd.config.files import read_secret
 from sparkd.config.named_urls import read_named_urls

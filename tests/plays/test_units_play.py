@@ -1,7 +1,5 @@
 """The units, the configuration files and the guards of destructive tasks, rendered by Ansible from the roles' variables."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex
@@ -14,10 +12,10 @@ from unittest.mock import Mock
 
 import pytest
 import yaml
-from certificates import Authority
-from inventories import SMALL_CLUSTER
 from playing import ROOT, run
-from preflight_samples import sample_facts
+from support.certificates import Authority
+from support.inventories import SMALL_CLUSTER
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.install import launcher

@@ -1,12 +1,10 @@
 """The report of restore.yml names an account that can see the restored drivers."""
 
-from __future__ import annotations
-
 import jinja2
 import pytest
 import yaml
 from jinja2.nativetypes import NativeEnvironment
-from project import ROOT
+from support.project import ROOT
 
 VARIABLES = ROOT / "roles/restore/vars/main.yml"
 

@@ -1,16 +1,14 @@
 """Every TLS client accepts a CA from plain `openssl req -x509`, although Python 3.13's default context rejects it."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 from pathlib import Path
 from typing import Any
 
 import pytest
-from certificates import Authority
-from project import ROOT
-from tls_servers import mutual_context, serve, write_access
+from support.certificates import Authority
+from support.project import ROOT
+from support.tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from probes import fourletter

@@ -1,7 +1,5 @@
 """Tests of file collection: size limits, name validation and truncation reports."""
 
-from __future__ import annotations
-
 import base64
 import io
 import os
@@ -12,7 +10,7 @@ from typing import Any
 
 import pytest
 from ansible.errors import AnsibleActionFail
-from drill_observations import acted
+from support.drills.drill_observations import acted
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_collect as action
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import transfer

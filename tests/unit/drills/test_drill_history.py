@@ -1,13 +1,11 @@
 """Tests of parsing the observer's and the application's records, and of deriving leader terms from them."""
 
-from __future__ import annotations
-
 import json
 
 import pytest
-from drill_recordings import observed, ran
 from hypothesis import given
 from hypothesis import strategies as st
+from support.drills.drill_recordings import observed, ran
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import (
     History,

@@ -1,7 +1,5 @@
 """Tests of shell.py and load.py that run without Spark."""
 
-from __future__ import annotations
-
 import importlib.util
 import signal
 import sys
@@ -13,9 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_servers import FILES, lines
-
-import shell  # isort: skip - drill_servers sets sys.path.
+import shell
+from support.drills.drill_servers import FILES, lines
 
 # Import by path, because other modules have the same name.
 spec = importlib.util.spec_from_file_location("drill_load", FILES / "load.py")

@@ -1,12 +1,10 @@
 """Tests of the checks that compare acknowledged submissions with their runs and reported states."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 
 import pytest
-from drill_recordings import (
+from support.drills.drill_recordings import (
     KEY,
     KILL,
     STANDBY,

@@ -1,7 +1,5 @@
 """Checksum parsing in all of Apache's formats, and the download cache's lock and checksum records."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import threading
@@ -11,7 +9,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from polling import DEADLINE_S
+from support.polling import DEADLINE_S
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 

@@ -1,7 +1,5 @@
 """The build and the selection of the class data archive, with scripts in place of Java and Spark."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import os
@@ -18,7 +16,7 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
 from ansible_collections.spark_ha.standalone.plugins.modules import class_archives

@@ -1,7 +1,5 @@
 """A client bundle's env.sh warns about a Java that cannot load sparkd-writes.jar."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import subprocess
@@ -9,7 +7,7 @@ from pathlib import Path
 
 import jinja2
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 
 class Client:

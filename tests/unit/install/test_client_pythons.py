@@ -1,7 +1,5 @@
 """A client bundle selects the workers' Python that matches the client's."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess
@@ -12,7 +10,7 @@ from typing import Any
 import jinja2
 import pytest
 from ansible.plugins.filter.urlsplit import split_url
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.client import pythons
 

@@ -1,7 +1,5 @@
 """The sources of a host's Python and Java, and the preflight rules for its operating system."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import sys
@@ -11,7 +9,6 @@ from typing import Any
 
 import pytest
 from ansible.utils.display import Display
-from preflight_samples import complete
 from runtime_hosts import (
     DEBIAN_21,
     DEBIAN_25,
@@ -27,6 +24,7 @@ from runtime_hosts import (
     shell,
     wanted,
 )
+from support.preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe

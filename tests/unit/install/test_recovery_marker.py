@@ -1,7 +1,5 @@
 """Only the first master marks an empty recovery directory, and a master's unit does not start without the marker file."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import shlex
@@ -12,7 +10,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import quote_unit_script
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER

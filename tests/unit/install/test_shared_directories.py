@@ -1,7 +1,5 @@
 """The installer's steps for directories on which root has no privileges, as on NFS with root_squash."""
 
-from __future__ import annotations
-
 import grp
 import json
 import os
@@ -13,7 +11,7 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
-from squashed_root import squash_root
+from support.squashed_root import squash_root
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan, master_state

@@ -1,7 +1,5 @@
 """sparkd's archives: the lock file, reproducibility, and an entry point that imports only from its own directory."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import subprocess
@@ -13,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import sparkd_tree
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (

@@ -1,7 +1,5 @@
 """The tools archive is reproducible, and its entry point imports only from its own directory."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import sys
@@ -10,7 +8,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack_archive
 

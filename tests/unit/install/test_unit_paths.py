@@ -1,12 +1,10 @@
 """The sandbox and the mount dependencies of a unit follow the configured paths."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import list_service_paths, unit_sandbox_settings
 

@@ -1,7 +1,5 @@
 """The registry, secrets, accounts and private files of separate users, and the rules for changing them."""
 
-from __future__ import annotations
-
 import base64
 import grp
 import json
@@ -12,8 +10,8 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from inventories import inventory, one
-from preflight_samples import sample_facts
+from support.inventories import inventory, one
+from support.preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import add_secure_cluster_secrets, build_base_secret_set

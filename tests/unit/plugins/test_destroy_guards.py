@@ -1,13 +1,11 @@
 """Each guard of destroy_paths prevents a deletion. All paths, link targets and fake system directories are inside tmp_path."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path
 
 import pytest
-from other_users import NOBODY
+from support.other_users import NOBODY
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import system_directories
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host

@@ -1,7 +1,5 @@
 """Every module and filter has documentation that ansible-doc can parse."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import inspect
@@ -10,7 +8,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 PLUGINS = ROOT / "plugins"
 MODULES = sorted((PLUGINS / "modules").glob("*.py"))

@@ -1,12 +1,10 @@
 """Switches and numbers mean what was typed: as YAML, as text from `-e key=false`, from an inventory in INI format."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
-import project
 import pytest
 from ansible.errors import AnsibleFilterError
+from support import project
 
 from ansible_collections.spark_ha.standalone.plugins.filter import options as options_filter
 

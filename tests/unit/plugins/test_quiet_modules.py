@@ -1,14 +1,12 @@
 """Modules whose arguments contain secrets must not write them to the host's journal."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 # Ansible logs to systemd's journal, or to syslog if there is no journal, so the test intercepts both.
 MODULE = f"""

@@ -1,7 +1,5 @@
 """Which secrets a cluster has: its own, an inventory's, or new ones; and what the module reads on a host."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os
@@ -12,7 +10,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT, as_ansible
+from support.project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import NAMES, render_rest_keys_file, select_or_generate_secrets
 

@@ -1,7 +1,5 @@
 """Installation of the first key with a password, tested against an in-process ssh server."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess
@@ -91,7 +89,7 @@ class Server:
             link.add_server_key(key)
         try:
             link.start_server(server=Door(self))
-        except (paramiko.SSHException, EOFError, OSError):
+        except paramiko.SSHException, EOFError, OSError:
             return  # The client disconnected, or requested a key type that the server lacks.
 
     def close(self) -> None:

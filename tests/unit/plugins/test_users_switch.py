@@ -1,7 +1,5 @@
 """The switch to separate users removes or rejects what earlier jobs have left behind. No test sends a real signal."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import signal
@@ -11,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.modules import users_switch
 

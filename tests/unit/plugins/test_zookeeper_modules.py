@@ -1,7 +1,5 @@
 """What zookeeper_state reads from a host's files, and what zookeeper_set_aside moves."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket
@@ -9,7 +7,7 @@ import ssl
 from pathlib import Path
 
 import pytest
-from certificates import Authority
+from support.certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.modules import zookeeper_set_aside, zookeeper_state
 

@@ -1,7 +1,5 @@
 """The checks of an external ZooKeeper ensemble."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import threading
@@ -9,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from certificates import Authority
+from support.certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.modules.zookeeper_words import (
     ensemble_access_problem,

@@ -1,7 +1,5 @@
 """The plan, the probes and the report of the network test."""
 
-from __future__ import annotations
-
 import re
 import socket
 import subprocess
@@ -12,9 +10,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from inventories import inventory
-from polling import until
-from preflight_samples import complete
+from support.inventories import inventory
+from support.polling import until
+from support.preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.action import network_test
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import network_probe

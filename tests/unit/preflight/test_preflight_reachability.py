@@ -1,9 +1,7 @@
 """Which unreachable hosts a run may skip."""
 
-from __future__ import annotations
-
 import pytest
-from preflight_samples import sample_facts, sample_need
+from support.preflight_samples import sample_facts, sample_need
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import measured as preflight_measured
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import reachability

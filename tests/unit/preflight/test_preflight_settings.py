@@ -1,11 +1,9 @@
 """Preflight rejects the Spark settings that the daemons would reject or silently ignore."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import model as preflight_model

@@ -1,12 +1,10 @@
 """Preflight in a large inventory that also contains other systems."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 
 import pytest
-from inventories import LAB, inventory
+from support.inventories import LAB, inventory
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight import requirements

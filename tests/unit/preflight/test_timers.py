@@ -1,9 +1,7 @@
 """Tests which masters get timers, and the validation and secrecy of the heartbeat URL."""
 
-from __future__ import annotations
-
 import pytest
-from inventories import inventory, one
+from support.inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims

@@ -1,7 +1,5 @@
 """Tests that Molecule runs every playbook in the command table of docs/operations.md with each daemon implementation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,7 +7,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 CONFIG = yaml.safe_load((ROOT / ".config/molecule/config.yml").read_text())
 KINDS = ("sparkd", "apache")

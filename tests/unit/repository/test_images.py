@@ -1,7 +1,5 @@
 """Check that the manual's images are neither blank nor large, and that its diagrams match the code."""
 
-from __future__ import annotations
-
 import re
 import struct
 import zlib
@@ -9,7 +7,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from sparkd.core.states import DriverState
 

@@ -1,18 +1,16 @@
 """Tests that every variable that a role, playbook or template reads is defined. Ansible would detect that only at run time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-import project
 import pytest
 import yaml
 from jinja2 import meta, nodes
-from project import ROOT
+from support import project
+from support.project import ROOT
 
 expressions = project.script("generate")
 

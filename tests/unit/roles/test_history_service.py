@@ -1,7 +1,5 @@
 """Tests of the history server's commands. They use systemd if the unit exists, and spark-daemon.sh otherwise."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path
@@ -9,7 +7,7 @@ from typing import Any
 
 import jinja2
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.filter import java_options
 

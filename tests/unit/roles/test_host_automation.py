@@ -1,12 +1,10 @@
 """Neither the controller's settings nor a host's automation restart the services."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 
 import jinja2
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
 

@@ -1,7 +1,5 @@
 """Tests of the alerting rules in examples/monitoring and of the Prometheus scrape targets."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys
@@ -10,7 +8,7 @@ from typing import Any
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.filter.scrape_targets import scrape_targets
 

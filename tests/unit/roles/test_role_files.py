@@ -1,12 +1,10 @@
 """The tables of host files in the role READMEs agree with the code."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 

@@ -1,14 +1,12 @@
 """Tests of the commands that a Spark package may lack. Each behaves like Apache's script or explains how to install the missing files."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path
 
 import jinja2
 import pytest
-from project import ROOT
+from support.project import ROOT
 
 ECHO = '#!/bin/sh\necho "$(basename "$0") $*"\n'
 #: Like Spark's load-spark-env.sh, this stub reads an unset variable, so it fails under `set -u`. Only spark-daemon.sh may source it.

@@ -1,11 +1,9 @@
 """The commands and units work with the oldest supported systemd. The lists are from the manual and the source of systemd 239."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 
-from project import ROOT
+from support.project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.preflight.system import MIN_SYSTEMD
 

@@ -1,11 +1,9 @@
 """Tests that the sandboxes of the units that run jobs allow what jobs need."""
 
-from __future__ import annotations
-
 import re
 
-import project
 import pytest
+from support import project
 
 
 @pytest.mark.parametrize("daemons", ["sparkd", "apache"])

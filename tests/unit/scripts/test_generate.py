@@ -1,14 +1,12 @@
 """The generated files are up to date, and mistakes in the declaration of a variable are reported."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from pathlib import Path
 
-import project
 import pytest
 import yaml
+from support import project
 
 from sparkd import cli
 

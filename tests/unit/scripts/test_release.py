@@ -1,16 +1,14 @@
 """Tests of the version number and of the repository URL that scripts/release publishes."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tomllib
 from pathlib import Path
 
-import project
 import pytest
 import yaml
-from project import ROOT
+from support import project
+from support.project import ROOT
 
 from sparkd import cli
 

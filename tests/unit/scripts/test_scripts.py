@@ -1,7 +1,5 @@
 """Tests of the helper scripts, and of the stages that `make test` and .ci/run execute."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re
@@ -12,7 +10,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from project import ROOT
+from support.project import ROOT
 
 
 def run(*command: str, cwd: Path | None = None, env: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:

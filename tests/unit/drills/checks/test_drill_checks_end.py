@@ -1,11 +1,9 @@
 """Tests of the word count, recovery directory and cleanup checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
-from drill_recordings import GONE, KEY, KILL, Drill, begin, healed, leads, line, listed, ok, step, submitted, value
+from support.drills.drill_recordings import GONE, KEY, KILL, Drill, begin, healed, leads, line, listed, ok, step, submitted, value
 
 
 @pytest.mark.parametrize("name", ["word_count", "directory_shown", "left_behind"])

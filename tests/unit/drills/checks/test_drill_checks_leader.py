@@ -1,12 +1,10 @@
 """Tests of the leadership and failover checks."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from drill_recordings import (
+from support.drills.drill_recordings import (
     BACK,
     GONE,
     KILL,

@@ -1,13 +1,11 @@
 """Tests of the checks for jobs, spark-shells, executors, workers and resource usage."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from drill_recordings import (
+from support.drills.drill_recordings import (
     APPS,
     GONE,
     KILL,

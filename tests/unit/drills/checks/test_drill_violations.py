@@ -1,13 +1,11 @@
 """Tests that the soak checker detects each violation and reports none for a clean history."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any
 
 import pytest
-from drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
+from support.drills.drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
     Interruption,

@@ -1,15 +1,13 @@
 """Tests of the timing and targeting of soak faults, and of the soak report."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_observations import WALL, acted, lines, noted, state
-from drill_scenes import ADDRESSES, SETTINGS
+from support.drills.drill_observations import WALL, acted, lines, noted, state
+from support.drills.drill_scenes import ADDRESSES, SETTINGS
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_judge, drill_soak
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.drills import soak

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import os
 import subprocess
 from dataclasses import replace
@@ -7,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from drill_scenes import scene
+from support.drills.drill_scenes import scene
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import (
     LAB,

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from master_harness import MasterHarness
+from support.daemons.master_harness import MasterHarness
 
 from sparkd.config.precedence import inherit_cluster_defaults
 from sparkd.core import computed_executors, features, memory_limits, sizes
