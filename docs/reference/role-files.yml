@@ -103,7 +103,7 @@ spark:
     task: configure.yml
     from: [templates/class_archive.sh, daemons/sparkd/shared/class_archive.py]
   - paths: [/opt/spark/current/class-archive/]
-    task: main.yml
+    task: class_archives.yml
     from: [plugins/modules/class_archives.py]
   - paths: [/opt/spark-ha/s3-verification.json]
     task: main.yml
