@@ -42,7 +42,7 @@ options:
   wait:
     description:
       - If false, the build continues in the background.
-      - The next call waits for that build. If the build has failed, a call with V(true) repeats it and reports the cause.
+      - The next call with V(true) waits for that build. If the build has failed, the call repeats it and reports the cause.
     type: bool
     default: true
 author: spark-ha contributors (!UNKNOWN)
@@ -88,6 +88,18 @@ def _build_or_warn(module: AnsibleModule, java: str, homes: Sequence[str]) -> li
     return built
 
 
+def _build_missing_archives(module: AnsibleModule) -> list[str]:
+    """Return the module's result `built`."""
+    java = f"{module.params['java_home']}/bin/java"
+    homes = [home for home in module.params["homes"] if _needs_build(module, java, home)]
+    if module.check_mode or not homes:
+        return homes
+    if module.params["wait"]:
+        return _build_or_warn(module, java, homes)
+    archive_build.build_in_background(java, homes, module.params["conf_dir"], module.params["python"])
+    return homes
+
+
 def main() -> None:
     """Run the module."""
     module = AnsibleModule(
@@ -101,14 +113,11 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    java = f"{module.params['java_home']}/bin/java"
-    with contextlib.nullcontext() if module.check_mode else archive_build.lock_builds():
-        homes = [home for home in module.params["homes"] if _needs_build(module, java, home)]
-        if homes and not module.check_mode:
-            if module.params["wait"]:
-                homes = _build_or_warn(module, java, homes)
-            else:
-                archive_build.build_in_background(java, homes, module.params["conf_dir"], module.params["python"])
+    try:
+        with contextlib.nullcontext() if module.check_mode else archive_build.lock_builds(module.params["wait"]):
+            homes = _build_missing_archives(module)
+    except BlockingIOError:  # The build of an interrupted run is still running, and the caller must wait for it later.
+        homes = module.params["homes"]
     module.exit_json(changed=bool(homes), built=homes)
 
 

@@ -105,10 +105,10 @@ def build_class_archive(java: str, home: str, conf: str, python: str, user: str 
 
 
 @contextlib.contextmanager
-def lock_builds() -> Iterator[None]:
-    """Wait for the host's running build. The lock lasts until this process and its forks have left the block. Raises OSError."""
+def lock_builds(wait: bool) -> Iterator[None]:
+    """Exclude other builds until this process and its forks have left the block. Without `wait`, a running build raises BlockingIOError."""
     with open(LOCK_FILE, "w", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
+        fcntl.flock(file, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB)
         yield
 
 

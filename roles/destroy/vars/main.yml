@@ -29,6 +29,7 @@ _destroy_spark_paths:
   - /opt/spark-ha/connect-cache-cleaner.jar
   - /opt/spark-ha/class_archive.py
   - /opt/spark-ha/class_archive.sh
+  - /run/spark-ha-class-archives.lock
   - /usr/local/bin/sparkd
   - "{{ sparkd_home }}"
   - "{{ spark_home }}"

@@ -22,19 +22,9 @@
   ansible.builtin.import_tasks: check.yml
   tags: [lab_install]
 
-# `make cluster` selects this tag. If the download fails, site.yml repeats it and reports the cause.
+# `make cluster` selects this tag.
 - name: Download Spark while the image builds
-  ansible.builtin.include_role:
-    name: spark
-    tasks_from: distribution
-    rolespec_validate: false
-    apply:
-      tags: [lab_download]
-  vars:
-    _spark_background_download_s: 1800
-    ansible_async_dir: "{{ lab_dir }}/downloads"
-  run_once: true
-  when: not ansible_check_mode
+  ansible.builtin.import_tasks: download.yml
   tags: [never, lab_download]
 
 - name: Build the hosts' image

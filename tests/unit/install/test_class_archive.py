@@ -196,6 +196,7 @@ def test_the_next_call_waits_for_a_background_build_and_reports_its_failure(
     training = TRAINING if succeeds else "echo OutOfMemoryError >&2; exit 3"
     write(Path(host.home, "bin/spark-submit"), f"#!/bin/sh\nuntil test -e {gate}; do sleep 0.05; done\n{training}")
     assert changed(wait=False)
+    assert changed(wait=False)  # The run after an interruption does not wait here either.
     assert not class_archive.has_current_archive(host.java, host.home, host.conf)
     gate.touch()
     assert not changed()
