@@ -1,6 +1,6 @@
 ---
 # site.yml runs this entry point twice, so that the services start during the build.
-- name: "{{ 'Wait for' if _spark_waits_for_archives else 'Start' }} the build of missing class data archives, which takes a few minutes"
+- name: "Build missing class data archives{{ ', which takes a few minutes' if _spark_waits_for_archives else ' in the background' }}"
   become: true
   class_archives:
     homes: >-

@@ -1,8 +1,8 @@
 ---
 # The scala and zookeeper roles also read the registered result.
 - name: >-
-    Prepare the Spark archive {{ 'in the background' if _spark_background_download_s is defined else 'on the controller' }}
-    (the first run downloads about 450 MB): {{ spark_version }}
+    Prepare the Spark archive on the controller (the first run downloads about 450 MB):
+    {{ spark_version ~ (', in the background' if _spark_background_download_s is defined else '') }}
   delegate_to: localhost
   run_once: true
   vars:
