@@ -104,7 +104,7 @@ def test_a_sudo_password_from_the_command_line_is_accepted(tmp_path: Path, passw
 def test_a_background_download_writes_only_to_the_cache_and_leaves_its_error_to_the_deployment(tmp_path: Path) -> None:
     (tmp_path / "play.yml").write_text(PLAY.replace("check", "download"))
     (tmp_path / "spark.tgz").write_text("This is no archive.")
-    variables = {"cluster_cache_dir": f"{tmp_path}/cache", "spark_local_file": f"{tmp_path}/spark.tgz"}
+    variables = {"cluster_cache_dir": f"{tmp_path}/cache", "spark_source": "local", "spark_local_file": f"{tmp_path}/spark.tgz"}
     code, output = run(ROOT / "inventory/lab", tmp_path / "play.yml", "--extra-vars", json.dumps(variables))
     assert code == 0, output
     until(lambda: any('"failed": true' in result.read_text() for result in (tmp_path / "cache/background").glob("*[0-9]")))
