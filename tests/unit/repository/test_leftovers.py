@@ -13,7 +13,8 @@ from support.project import ROOT
 pytestmark = pytest.mark.extra  # Each test starts pytest.
 
 TEST = """
-import leftovers, subprocess
+import subprocess
+from support import leftovers
 leftovers.GRACE_S = 0.5
 def test_command(tmp_path):
     subprocess.run({command!r}, shell=True, cwd=tmp_path, check=True)
